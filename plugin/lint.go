@@ -18,6 +18,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/decide/verdict"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
@@ -231,7 +232,7 @@ func (f *lintFlags) run(ctx context.Context, g *global, o lint.Options) error {
 	if (f.output == "" || f.output == "text") && !f.all {
 		o.FixesPerRule = textui.FindingsPerRule
 	}
-	answer, err := lint.Run(in.Snapshot, o)
+	answer, err := verdict.Lint(ctx, in.Snapshot, o)
 	bar.done()
 	if err != nil {
 		return unreadError(err)

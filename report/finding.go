@@ -42,6 +42,9 @@ func findingNotes(f *result.Finding) []textui.Note {
 			note.Label = "or"
 		}
 		notes = append(notes, note)
+		if cost := f.Fix[i].Cost; cost != nil && cost.Failing > 0 {
+			notes = append(notes, textui.Note{Label: "breaks", Text: "With this fix, requests start to fail, such as " + cost.Example + "."})
+		}
 	}
 	if len(f.Commands) > 0 {
 		notes = append(notes, textui.Note{Label: "fix", Text: "Run:", Code: strings.Join(f.Commands, "\n")})

@@ -115,5 +115,9 @@ func lintCounts(l *result.Lint, announced bool) string {
 	add(l.NotJudged, "check was", "checks were", "inconclusive.")
 	add(l.Untried, "finding", "findings", "may have fixes that are not shown. "+
 		"lint suggests only fixes that it has tested, and it reached its limit on tests for this run.")
+	if l.FixCostsSkipped {
+		sentences = append(sentences, "On a mesh of this size, lint does not check whether a fix breaks other requests. "+
+			"Check your edit with diff.")
+	}
 	return strings.Join(sentences, " ")
 }

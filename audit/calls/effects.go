@@ -19,11 +19,18 @@ type Effects struct {
 	DelayShare float64 // of requests that are delayed, from 0 to 1
 	DryRuns    []DryRun
 	Checks     []AuthorizerCheck
+	KeyFetches []KeyFetch
 	Harmless   []HarmlessFilter // a subset of Branch.Perhaps
 	// RemovedTokenIssuer is the issuer of a JWT that the proxy verified and did not forward.
 	RemovedTokenIssuer string
 
 	weighted *routev3.WeightedCluster_ClusterWeight
+}
+
+// KeyFetch is a remote JWKS that the proxy needs in order to verify a token of the request.
+type KeyFetch struct {
+	Step    int // index of the filter in Branch.Steps
+	Cluster string
 }
 
 // DryRun is the result of an RBAC rule that is evaluated but not enforced.

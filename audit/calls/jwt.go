@@ -41,6 +41,9 @@ func (w *walk) tokens(t trail, step Step, config *jwtv3.JwtAuthentication, r *re
 		removeClaimHeaders(config, r)
 		problem := auth.check(requires)
 		t.effects.RemovedTokenIssuer = auth.removedIssuer
+		for _, cluster := range auth.keyClusters {
+			t.effects.KeyFetches = append(slices.Clip(t.effects.KeyFetches), KeyFetch{len(t.steps), cluster})
+		}
 		switch {
 		case v == maybe:
 			w.unjudged(t.step(step), "match of "+step.Name)
@@ -76,6 +79,7 @@ type authenticator struct {
 	request       *request
 	supplied      *SuppliedHeaders // as the filter received them
 	removedIssuer string           // of a verified token that is not forwarded
+	keyClusters   []string         // of the remote JWKS of the verified tokens
 }
 
 // check returns Envoy's error for a requirement, or "" (Envoy jwt_authn/verifier.cc).
@@ -99,6 +103,9 @@ func (a *authenticator) check(requires *jwtv3.JwtRequirement) string {
 
 func (a *authenticator) checkAny(list []*jwtv3.JwtRequirement) string {
 	problem, allowMissing, allowFailed := missing, false, false
+	if slices.ContainsFunc(list, func(r *jwtv3.JwtRequirement) bool { return r.GetAllowMissingOrFailed() != nil }) {
+		defer func(needed []string) { a.keyClusters = needed }(a.keyClusters) // the request also passes without the keys
+	}
 	for _, each := range list {
 		switch {
 		case each.GetAllowMissing() != nil:
@@ -162,6 +169,9 @@ func (a *authenticator) verifyToken(p *jwtv3.JwtProvider, audiences []string, fo
 	}
 	if token.altered || keyless(p) {
 		return forged
+	}
+	if remote := p.GetRemoteJwks(); remote != nil {
+		a.keyClusters = append(a.keyClusters, remote.GetHttpUri().GetCluster())
 	}
 	addClaimHeaders(p, token, a.request)
 	if key := p.GetPayloadInMetadata(); key != "" {

@@ -53,6 +53,9 @@ func (f *Finder) Edits(c *result.Cause, at Site) []result.Fix {
 }
 
 func (s *site) edits(c *result.Cause) []result.Fix {
+	if c.Word == "gateway-cluster-filter" {
+		return s.referenceService()
+	}
 	switch c.Object.Kind {
 	case "Service", "ServiceEntry":
 		return s.ofService(c)
@@ -122,19 +125,11 @@ func (s *site) entrance(svc *mesh.Service) []result.Fix {
 				if int(written.GetNumber()) != s.Port {
 					continue
 				}
-				return []result.Fix{AddPort(svc, written.GetName(), s.Port)}
+				return []result.Fix{s.ExposeServer(svc, server, s.Port)}
 			}
 		}
 	}
 	return nil
-}
-
-// AddPort returns the fix that adds a port to a Service. Kubernetes requires port names to be unique.
-func AddPort(svc *mesh.Service, name string, number int) result.Fix {
-	for slices.ContainsFunc(svc.Ports, func(p mesh.Port) bool { return p.Name == name }) {
-		name = fmt.Sprint(name, "-", number)
-	}
-	return result.Fix{Object: svc.Ref, Field: "spec.ports", YAML: yamltext.Sprintf("- {name: %s, port: %d}", name, number)}
 }
 
 // export lets the proxy's namespace see a service.

@@ -96,3 +96,19 @@ func (f *Finder) keptBy(p *mesh.Proxy, host, cluster string) []result.Cause {
 }
 
 func ofRules(r *result.Reason) bool { return strings.HasPrefix(r.Rule, "DR-") }
+
+// HiddenRoutes returns a cause for each VirtualService that a Gateway server would use, if exportTo did not hide it from the gateway.
+func (f *Finder) HiddenRoutes(gateway *mesh.Proxy, server *scope.Server, wanted func(*mesh.VirtualService) bool) (out []result.Cause) {
+	visible := f.ways.Sender(gateway.View).Scoper().GatewayVirtualServices(gateway.Namespace, server.GatewayName())
+	for _, vs := range gateway.View.VirtualServices {
+		if !wanted(vs) || !slices.Contains(vs.Spec.GetGateways(), server.GatewayName()) || slices.Contains(visible, vs) {
+			continue
+		}
+		if len(server.Common(vs)) > 0 {
+			out = append(out, Of(f.Gates(gateway, vs.Spec.GetHosts()), func(r *result.Reason) bool {
+				return r.Object == vs.Ref() && r.Word == "exportTo"
+			})...)
+		}
+	}
+	return out
+}

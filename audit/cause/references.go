@@ -2,7 +2,6 @@ package cause
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -16,15 +15,11 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 )
 
-var outboundName = regexp.MustCompile(`outbound\|[0-9]+\|[^|"\\]*\|[A-Za-z0-9.*_-]+`)
-
 // ClustersIn returns the outbound clusters that the value of each patch refers to.
 func ClustersIn(filter *snapshot.EnvoyFilter) [][]string {
 	out := make([][]string, len(filter.Spec.GetConfigPatches()))
 	for i, patch := range filter.Spec.GetConfigPatches() {
-		if text, err := protojson.Marshal(patch.GetPatch().GetValue()); err == nil {
-			out[i] = outboundName.FindAllString(string(text), -1)
-		}
+		out[i] = dataplane.OutboundClustersIn(patch.GetPatch().GetValue())
 	}
 	return out
 }
@@ -32,11 +27,9 @@ func ClustersIn(filter *snapshot.EnvoyFilter) [][]string {
 // AuthorizerSource returns the EnvoyFilter patch or the mesh setting that makes a proxy send check requests to a cluster.
 func (f *Finder) AuthorizerSource(p *mesh.Proxy, cluster string) result.Cause {
 	text := "this configuration sends external authorization checks to " + cluster
-	for _, filter := range dataplane.EnvoyFiltersOf(p) {
-		for i, clusters := range ClustersIn(filter) {
-			if slices.Contains(clusters, cluster) {
-				return result.Cause{Object: filter.Ref(), Field: fmt.Sprintf("spec.configPatches[%d].patch.value", i), Text: text}
-			}
+	for _, c := range f.ways.Network().Callouts().OfFilters(p) {
+		if c.Cluster == cluster {
+			return result.Cause{Object: c.Source, Field: c.Field, Text: text}
 		}
 	}
 	return f.MeshSetting(p.View, "extensionProviders", text)
@@ -110,4 +103,19 @@ func (f *Finder) endpointSources(p *mesh.Proxy, svc *mesh.Service, cluster strin
 		}
 	}
 	return nil
+}
+
+// referenceService exempts the host that an EnvoyFilter calls from the gateway cluster filter.
+// Some versions of istiod honor the annotation only until the next incremental push.
+func (s *site) referenceService() (out []result.Fix) {
+	const annotation = "envoyfilter.istio.io/referenced-services"
+	callouts := s.ways.Network().Callouts().OfFilters(s.Proxy)
+	for _, filter := range dataplane.EnvoyFiltersOf(s.Proxy) {
+		callsHost := func(c *dataplane.Callout) bool { return c.Source == filter.Ref() && c.Host == s.Host }
+		if s.Proxy.View.Behaviours.StableGatewayExtras && slices.ContainsFunc(callouts, callsHost) {
+			hosts := strings.TrimPrefix(filter.Annotations[annotation]+","+s.Host, ",")
+			out = append(out, result.Fix{Object: filter.Ref(), Field: "metadata.annotations", YAML: fmt.Sprintf("%s: %q", annotation, hosts)})
+		}
+	}
+	return out
 }

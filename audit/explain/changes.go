@@ -54,6 +54,10 @@ func Failures(head *mesh.Mesh, audit *result.Audit, changes []result.CallChange)
 			continue
 		}
 		x := &explainer{mesh: head, ways: ways, causes: causes, caller: pod.Proxy(), target: t}
+		if c.Call.ByProxy {
+			c.Why = x.lostCalloutCauses(pod, &c.Call)
+			continue
+		}
 		ends, err := x.trace()
 		if err != nil {
 			continue

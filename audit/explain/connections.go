@@ -12,7 +12,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/follow"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/netpol"
 )
 
@@ -91,9 +90,8 @@ func (x *explainer) notes(ends []follow.End) (out []string) {
 		if note := redirectNote(&ends[i].Path); note != "" {
 			out = appendNew(out, note)
 		}
-		for _, provider := range x.unreachableProviders(&ends[i]) {
-			out = appendNew(out, "The proxy's own connections to "+provider.String()+" fail. They need the cluster "+provider.Cluster()+
-				", which the proxy does not have, and cannot use passthrough.")
+		for _, note := range x.calloutNotes(&ends[i]) {
+			out = appendNew(out, note)
 		}
 		for _, c := range x.connections(&ends[i]) {
 			if c.TLS.TrustRoots == "" || c.TLS.Mode == "ISTIO_MUTUAL" {
@@ -111,19 +109,4 @@ func (x *explainer) notes(ends []follow.End) (out []string) {
 		out = append(out, netpol.UnreadNote)
 	}
 	return out
-}
-
-// unreachableProviders returns the providers at a request's host and port that the client's proxy uses, but has no cluster for.
-func (x *explainer) unreachableProviders(e *follow.End) []dataplane.Provider {
-	network, client := x.ways.Network(), x.pod()
-	if !client.HasProxy() || e.Path.Steps[0].Flow.Request.Source.External {
-		return nil
-	}
-	return slices.DeleteFunc(network.UnreachableProviders(client), func(p dataplane.Provider) bool {
-		if p.Port != x.target.Port {
-			return true
-		}
-		svc := network.Resolve(client, x.target.Host, p.Port).Service // istiod might not know the Service
-		return p.Host != cmp.Or(x.host, x.target.Host) && (svc == nil || p.Host != network.Host(svc))
-	})
 }

@@ -214,6 +214,12 @@ var examples = map[dataplane.Reason]example{
 		mesh:    shop + object("RequestAuthentication", "shop/jwt", `jwtRules: [{issuer: a, jwks: '{"keys": [{"kty": "oct", "k": "YQ"}]}'}]`),
 		request: webToCart + " Authorization:Bearer x", blames: "RequestAuthentication jwt",
 	},
+	dataplane.CalloutFailed: {
+		mesh: shop + object("EnvoyFilter", "shop/process", "configPatches: [{applyTo: HTTP_FILTER, patch: {operation: INSERT_FIRST, value: "+
+			"{name: process, typed_config: {'@type': type.googleapis.com/envoy.extensions.filters.http.ext_proc.v3.ExternalProcessor, "+
+			"grpc_service: {envoy_grpc: {cluster_name: 'outbound|81||cart.shop.svc.cluster.local'}}}}}}]"),
+		request: webToCart, blames: "Service cart",
+	},
 	dataplane.AuthorizerFailed: {
 		mesh: withConfig(shop, "extensionProviders: [{name: authz, envoyExtAuthzHttp: {service: authz.shop.svc.cluster.local, port: 80}}]") +
 			object("Service", "shop/authz", "selector: {app: authz}", "ports: [{name: http, port: 80}]") +

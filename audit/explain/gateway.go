@@ -199,6 +199,9 @@ func (x *explainer) notListening(p *mesh.Proxy, asked, port int) []result.Cause 
 	if port == 0 {
 		return x.shut(p)
 	}
+	if hidden := x.hiddenConnectionRoutes(p, port); len(hidden) > 0 {
+		return hidden
+	}
 	name := strconv.Itoa(port)
 	out := x.causes.TurnedAway(p, "0.0.0.0_"+name, "[::]_"+name)
 	if p.Kind != mesh.RouterProxy {
@@ -250,6 +253,9 @@ func (x *explainer) refusedBy(e *follow.End) []result.Cause {
 	merged := x.causes.Gateways(r.Proxy)
 	if merged == nil {
 		return x.lastObject(r)
+	}
+	if hidden := x.hiddenConnectionRoutes(r.Proxy, int(r.Port())); len(hidden) > 0 && e.Path.Outcome.Reason == dataplane.NoFilterChain {
+		return hidden
 	}
 	out := x.unusedTLSRoutes(r.Proxy, int(r.Port()))
 	tls, asked := r.Call.TLS, strings.ToLower(x.target.Host)

@@ -44,3 +44,23 @@ func (x *explainer) unusedTLSRoutes(gateway *mesh.Proxy, port int) (out []result
 	}
 	return out
 }
+
+// hiddenConnectionRoutes returns the tls and tcp routes for the target that exportTo hides from a gateway's servers on a port.
+func (x *explainer) hiddenConnectionRoutes(gateway *mesh.Proxy, port int) (out []result.Cause) {
+	for _, merged := range cmp.Or(x.causes.Gateways(gateway), &scope.MergedGateway{}).Ports {
+		for _, s := range merged.Servers {
+			if s.Port != port || s.HTTP() {
+				continue
+			}
+			wouldRoute := func(vs *mesh.VirtualService) bool {
+				hasHost := specific(vs, cmp.Or(x.target.SNI, x.target.Host)) > 0
+				if s.Passthrough() {
+					return len(vs.Spec.GetTls()) > 0 && hasHost
+				}
+				return len(vs.Spec.GetTcp()) > 0 && (hasHost || s.Spec.GetTls() == nil) // plain TCP has no host name
+			}
+			out = append(out, x.causes.HiddenRoutes(gateway, s, wouldRoute)...)
+		}
+	}
+	return slices.Compact(out)
+}

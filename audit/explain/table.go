@@ -65,6 +65,7 @@ func init() {
 		dataplane.FaultInjected:       {text: faultText, causes: afterBypass(faultCauses)},
 		dataplane.RoutingLoop:         {text: routingLoopText, causes: routingLoopCauses, mistake: true},
 		dataplane.RedirectLoop:        {text: redirectLoopText, causes: redirectLoopCauses},
+		dataplane.CalloutFailed:       {text: calloutText, causes: calloutCauses, fixes: editCause},
 		dataplane.ConfigRejected:      {text: configRejectedText, causes: configRejectedCauses, fixes: editCause},
 		dataplane.RejectedByProxy:     {text: rejectedText, causes: rejectedCauses, fixes: editCause, mistake: true, excused: rejectsClient},
 		dataplane.NotModeled:          {text: notModeledText, causes: afterBypass(notModeledCauses)},

@@ -30,6 +30,8 @@ type Options struct {
 	Filter     Filter        // used by Run only
 	// FixesPerRule makes Run look for the fixes of only the first findings of each rule. 0 means all findings.
 	FixesPerRule int
+	// FixCost compares a fixed mesh with the original, for Fix.Cost. It can be nil. Only Run calls it, and only on a small mesh.
+	FixCost func(fixed *snapshot.Snapshot) (*result.Cost, error)
 	// Validator checks the generated configuration with a real Envoy. It can be nil.
 	Validator calls.Validator
 	// Progress is called as proxies are finished; nil: not at all.
@@ -69,6 +71,10 @@ func Run(snap *snapshot.Snapshot, o Options) (*result.Lint, error) {
 	p.nameExamples(findings)
 	out.Untried = p.fix(o.again(), firstOfEachRule(findings, o.FixesPerRule))
 	out.Findings = plain(findings)
+	err = p.addFixCosts(out, &o)
+	if err != nil {
+		return nil, err
+	}
 	for _, gap := range p.gaps {
 		if gap.Kind == result.Unread || gap.Blocks == result.BlocksAll || effect.IsFailedDownload(gap) {
 			out.Gaps = append(out.Gaps, gap)

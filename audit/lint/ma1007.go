@@ -61,6 +61,9 @@ func (p *Pass) wrongSection(view *mesh.View, vs *mesh.VirtualService) {
 // unopened is a server that passes on TLS for a host which a VirtualService has, too, and gets no routes
 // for that by any: another server takes those for HTTP. nil: there is none.
 func (p *Pass) unopened(router *mesh.Proxy, vs *mesh.VirtualService) *scope.Server {
+	if len(vs.Spec.GetTls()) > 0 { // the protocol is right; MA2001 reports routes that the gateway does not see
+		return nil
+	}
 	for _, s := range p.serversOf(router, vs) {
 		for _, host := range vs.Spec.GetHosts() {
 			host = strings.ToLower(host)

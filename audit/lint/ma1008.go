@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit/cause"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
@@ -26,7 +25,7 @@ var gatewayPortUnreachable = &Rule{
 					}
 					p.Report(result.Finding{
 						Object: server.Gateway.Ref(), Field: server.Field() + ".port.number", Symptom: "connection refused",
-						Fix:     []result.Fix{cause.AddPort(proxy.Targets[0].Service, server.Spec.GetPort().GetName(), server.Port)},
+						Fix:     []result.Fix{p.Causes.ExposeServer(proxy.Targets[0].Service, server, server.Port)},
 						Message: fmt.Sprintf("no Service exposes port %d of gateway %s", server.Port, p.nameOf(g)),
 						Cause:   fmt.Sprintf("%s has only these ports: %s.", refText(proxy.Targets[0].Service.Ref), portsOf(proxy.Targets)),
 					}, g)

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	meshconfig "istio.io/api/mesh/v1alpha1"
 	security "istio.io/api/security/v1beta1"
@@ -14,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/shared/yamltext"
 )
 
@@ -57,10 +57,7 @@ func (p *Pass) authorizer(view *mesh.View, policy *authorizationPolicy) {
 		p.Report(f, touched...)
 		return
 	}
-	_, host, qualified := strings.Cut(provider.service, "/")
-	if !qualified {
-		host = provider.service
-	}
+	host := provider.Host
 	if len(view.ServicesByHost(host)) == 0 {
 		if !p.holds(host) {
 			p.NotJudged(f.Object, "authorization service %s is not defined in the input", host)
@@ -72,9 +69,12 @@ func (p *Pass) authorizer(view *mesh.View, policy *authorizationPolicy) {
 		p.Report(f, touched...)
 		return
 	}
-	if !provider.open {
-		p.withoutAuthorizer(name, envoy.OutboundCluster(provider.port, "", host), f, touched)
+	if provider.Effect == dataplane.CheckSkipped {
+		f.Severity = result.SeverityWarning
+		f.Symptom = provider.Consequence()
+		touched = slices.DeleteFunc(slices.Clone(touched), func(g *result.Group) bool { return p.omits(g, host) }) // see MA3008
 	}
+	p.withoutAuthorizer(name, provider.Cluster, f, touched)
 }
 
 // hasMeshConfig reports that the input has the mesh config of a view: else istiod's defaults are taken.
@@ -114,7 +114,7 @@ func (p *Pass) withoutAuthorizer(name, cluster string, f result.Finding, groups 
 }
 
 // authorizerOf is the external authorizer that the mesh config has by a name; nil: none.
-func authorizerOf(view *mesh.View, name string) *authorizer {
+func authorizerOf(view *mesh.View, name string) *dataplane.Callout {
 	for _, provider := range view.Config.GetExtensionProviders() {
 		if found := asAuthorizer(provider); found != nil && provider.GetName() == name {
 			return found
@@ -123,20 +123,11 @@ func authorizerOf(view *mesh.View, name string) *authorizer {
 	return nil
 }
 
-type authorizer struct {
-	service string // "host" or "namespace/host"
-	port    int
-	open    bool // a check that fails lets the call in
-}
-
-func asAuthorizer(provider *meshconfig.MeshConfig_ExtensionProvider) *authorizer {
-	if http := provider.GetEnvoyExtAuthzHttp(); http != nil {
-		return &authorizer{http.GetService(), int(http.GetPort()), http.GetFailOpen()}
+func asAuthorizer(provider *meshconfig.MeshConfig_ExtensionProvider) *dataplane.Callout {
+	if provider.GetEnvoyExtAuthzHttp() == nil && provider.GetEnvoyExtAuthzGrpc() == nil {
+		return nil
 	}
-	if grpc := provider.GetEnvoyExtAuthzGrpc(); grpc != nil {
-		return &authorizer{grpc.GetService(), int(grpc.GetPort()), grpc.GetFailOpen()}
-	}
-	return nil
+	return new(dataplane.ProviderOf(provider))
 }
 
 // otherAuthorizer names the provider that may be meant: the only one, or one of nearly the

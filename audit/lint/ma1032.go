@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/audit/xds/filter"
 	"github.com/mesh-audit/mesh-audit/internal/shared/yamltext"
 )
 
@@ -19,13 +20,23 @@ var tokenKeysMissing = &Rule{
 	ID: "MA1032", Name: "token-keys-missing", Severity: result.SeverityError, Since: "0.1.0",
 	Needs: []string{"RequestAuthentication", "Service", "Pod"},
 	Run: func(p *Pass) {
+		for _, m := range p.missingCallouts() {
+			switch view := p.Proxy(m.groups[0]).View; {
+			case m.Source.Kind != "RequestAuthentication":
+			case !p.definesService(view, m.Host) && !p.holds(m.Host):
+				p.NotJudged(m.Source, "JWKS host %s is not defined in the input", m.Host)
+			default:
+				p.reportCallout(m, "proxies cannot fetch the JWKS from "+m.Host)
+			}
+		}
 		for _, view := range p.Mesh.Views {
 			if view.Policies == nil {
 				continue
 			}
 			for _, policy := range view.Policies.RequestAuthentications {
 				for i, rule := range policy.Spec.GetJwtRules() {
-					if rule.GetJwks() == "" {
+					_, isRemote := filter.JWKSCluster(view, rule.GetJwksUri())
+					if rule.GetJwks() == "" && !isRemote {
 						p.withoutKeys(view, policy, fmt.Sprintf("spec.jwtRules[%d]", i), rule.GetJwksUri())
 					}
 				}

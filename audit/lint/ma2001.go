@@ -7,6 +7,7 @@ import (
 
 	networking "istio.io/api/networking/v1alpha3"
 
+	"github.com/mesh-audit/mesh-audit/audit/cause"
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -26,6 +27,7 @@ var virtualServiceNotBound = &Rule{
 			}
 			unexposed := p.hostsWithoutServer(view, vs)
 			p.withoutMesh(view, vs)
+			p.hiddenFromGateways(view, vs)
 			if !p.misnamed(view, vs) && !unexposed && !p.hasRoutes(vs) && len(p.unmatched(view, vs)) == 0 { // else see MA2012
 				if why := p.notRouted(view, vs); why != nil && why.Word != "host-shadowed" && why.Rule != "RDS-4" && !(onlyForSidecars(vs) && portAskedFor(vs) != 0) {
 					f := result.Finding{
@@ -42,6 +44,36 @@ var virtualServiceNotBound = &Rule{
 			}
 		}
 	},
+}
+
+// hiddenFromGateways reports a VirtualService that some proxies use, but that exportTo hides from one of its gateways.
+func (p *Pass) hiddenFromGateways(view *mesh.View, vs *mesh.VirtualService) {
+	if slices.Contains(vs.ExportTo, "*") || onlyForSidecars(vs) || !p.hasRoutes(vs) {
+		return
+	}
+	// A Gateway can select pods in several namespaces, and exportTo can choose among them on purpose.
+	served := map[string]bool{}
+	for _, proxy := range p.gateways() {
+		for _, s := range p.serversOf(proxy, vs) {
+			visible := p.scoper(proxy.View).GatewayVirtualServices(proxy.Namespace, s.GatewayName())
+			hasHosts := func(other *mesh.VirtualService) bool { return slices.Equal(other.Spec.GetHosts(), vs.Spec.GetHosts()) }
+			served[s.GatewayName()] = served[s.GatewayName()] || slices.ContainsFunc(visible, hasHosts)
+		}
+	}
+	for g, proxy := range p.gateways() {
+		for _, s := range p.serversOf(proxy, vs) {
+			if proxy.View != view || served[s.GatewayName()] || !slices.Contains(sections(vs), sectionOf(s)) || !p.ask(view) {
+				continue
+			}
+			for _, c := range p.Causes.HiddenRoutes(proxy, s, func(other *mesh.VirtualService) bool { return other == vs }) {
+				p.Report(result.Finding{
+					Severity: result.SeverityError, Object: vs.Ref(), Field: c.Field, Symptom: "no route",
+					Message: "VirtualService is not exported to the pods of Gateway " + s.GatewayName(),
+					Cause:   sentence(c.Text), Fix: p.Causes.Edits(&c, cause.Site{Proxy: proxy}),
+				}, g)
+			}
+		}
+	}
 }
 
 // leadClients reports a VirtualService by which the clients of one of the Gateways come somewhere.

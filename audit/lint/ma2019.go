@@ -25,9 +25,9 @@ var telemetryLost = &Rule{
 		for _, view := range p.Mesh.Views {
 			for _, config := range view.Config.GetExtensionProviders() {
 				provider := dataplane.ProviderOf(config)
-				required, _ := dataplane.RequiredCollector(config)
 				// MA1021 reports authorizers, and MA1001 the collectors without which Envoy rejects listeners.
-				if provider.Role != dataplane.AuthorizationProvider && required == "" && p.definesService(view, provider.Host) {
+				isOmitted := provider.Effect == dataplane.ListenersRejected && len(view.ServicesByHost(provider.Host)) == 0
+				if (provider.Effect == dataplane.TelemetryLost || isOmitted) && p.definesService(view, provider.Host) {
 					p.withoutCollector(view, provider)
 				}
 			}
@@ -99,11 +99,11 @@ func (p *Pass) definesService(view *mesh.View, host string) bool {
 }
 
 // withoutCollector reports the proxies that use a provider, but do not receive its cluster. MA3008 reports a missing import.
-func (p *Pass) withoutCollector(view *mesh.View, provider dataplane.Provider) {
-	cluster := provider.Cluster()
+func (p *Pass) withoutCollector(view *mesh.View, provider dataplane.Callout) {
+	cluster := provider.Cluster
+	isProvider := func(c *dataplane.Callout) bool { return c.Provider == provider.Provider }
 	isUnaffected := func(g *result.Group) bool {
-		return !slices.Contains(dataplane.ProvidersInUse(p.Proxy(g)), provider) ||
-			slices.ContainsFunc(p.omittedHosts(), func(o omittedHost) bool { return o.group == g && o.Host == provider.Host })
+		return !slices.ContainsFunc(p.Ways.Network().Callouts().Of(p.Proxy(g)), isProvider) || p.omits(g, provider.Host)
 	}
 	for s, proxy := range p.scopes() {
 		if proxy.View != view || named(s.Resources.CDS, cluster) != nil {
@@ -120,7 +120,7 @@ func (p *Pass) withoutCollector(view *mesh.View, provider dataplane.Provider) {
 		c := &causes[0]
 		p.Report(result.Finding{
 			Object: c.Object, Field: c.Field, Symptom: "the proxy has no cluster for this provider",
-			Message: fmt.Sprintf("telemetry sent to provider %s is lost", provider.Name),
+			Message: fmt.Sprintf("telemetry sent to provider %s is lost", provider.Provider),
 			Cause:   fmt.Sprintf("The proxy itself connects to %s:%d. %s", provider.Host, provider.Port, sentence(c.Text)),
 			Fix:     p.Causes.Edits(c, cause.Site{Proxy: proxy, Cluster: envoy.ParseClusterName(cluster), Host: provider.Host}),
 		}, groups...)

@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 )
 
 type sidecarConfig = snapshot.Config[*networking.Sidecar]
@@ -27,7 +28,7 @@ var sidecarWidensScope = &Rule{
 			}
 			if general := nextSidecar(at, own); general != nil && len(general.Spec.GetEgress()) > 0 {
 				p.Report(result.Finding{
-					Object: s.By, Field: "spec.egress", Fix: egressOf(s.By, general),
+					Object: s.By, Field: "spec.egress", Fix: p.egressOf(s.By, general),
 					Message: "Sidecar imports the entire mesh because it has no egress section",
 					Cause: fmt.Sprintf("This Sidecar replaces Sidecar %s/%s and does not inherit that "+
 						"Sidecar's egress hosts.", general.Namespace, general.Name),
@@ -51,11 +52,30 @@ func nextSidecar(p *mesh.Proxy, without *sidecarConfig) *sidecarConfig {
 	return nil
 }
 
-// egressOf repeats the egress hosts of a general Sidecar in another one, where they are in
-// one listener for all ports.
-func egressOf(in result.Ref, general *sidecarConfig) []result.Fix {
-	if egress := general.Spec.GetEgress(); len(egress) == 1 && egress[0].GetPort() == nil {
-		return []result.Fix{{Object: in, Field: "spec", YAML: "egress: [{hosts: " + list(egress[0].GetHosts(), "", "") + "}]"}}
+// egressOf repeats the egress hosts of a general Sidecar in another one, if they are in one listener for all ports.
+// It adds the other hosts that the workloads are known to need.
+func (p *Pass) egressOf(in result.Ref, general *sidecarConfig) []result.Fix {
+	egress := general.Spec.GetEgress()
+	if len(egress) != 1 || egress[0].GetPort() != nil {
+		return nil
 	}
-	return nil
+	var needed []string
+	for _, g := range p.groupsIn(in.Namespace) {
+		if p.Audit.ScopeByID(g.Scope).By != in {
+			continue
+		}
+		proxy := p.Proxy(g)
+		for _, r := range p.dependencies.OfApplication(dependency.ClientOf(proxy.Pod)) {
+			namespace := r.Service().Namespace // the Service can be in another repository
+			if svc := p.Causes.Known(proxy, r.Host); svc != nil {
+				namespace = svc.Namespace
+			}
+			if namespace != "" && !dependency.Imports(general.Spec, in.Namespace, namespace, r.Host) {
+				needed = append(needed, namespace+"/"+r.Host)
+			}
+		}
+	}
+	slices.Sort(needed)
+	hosts := slices.Concat(egress[0].GetHosts(), slices.Compact(needed))
+	return []result.Fix{{Object: in, Field: "spec", YAML: "egress: [{hosts: " + list(hosts, "", "") + "}]"}}
 }

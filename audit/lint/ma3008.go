@@ -24,12 +24,15 @@ var sidecarCutsUsedHost = &Rule{
 			if o.Kind != dependency.Observed && o.Kind != dependency.Proxy {
 				continue
 			}
+			if o.Kind == dependency.Proxy && !o.Source.IsZero() && p.definesService(p.Proxy(o.group).View, o.Host) {
+				continue // MA1032 and MA3010 report the hosts that filters call
+			}
 			f := p.omission(o.group, o.Host)
 			f.Object = cmp.Or(f.Object, o.sidecar)
 			f.Cause = "The traffic data shows requests from " + o.client + " to this host."
 			if o.Kind == dependency.Proxy {
 				f.Severity = result.SeverityError
-				f.Symptom = "the proxy has no cluster for this provider"
+				f.Symptom = o.Callout.Consequence()
 				f.Cause = "The proxy itself connects to this host, for the " + o.Reason() + "."
 			}
 			reported := p.Report(f, o.group)

@@ -76,7 +76,7 @@ func (p *Pass) tryOn(c *control, e *result.Fix, f *finding, o *Options) trial {
 	})}
 }
 
-// resolves reports whether the edit removes the finding without causing a new error.
+// resolves reports whether the edit removes the finding without causing a new error or hiding a host in use.
 func (t trial) resolves() bool {
 	after := t.after()
 	return after.removed && !slices.ContainsFunc(after.errors, func(e ruleErrors) bool {
@@ -123,13 +123,15 @@ func outcomeOf(after *Pass, gone *finding, count int, rules []*Rule) outcome {
 		return outcome{}
 	}
 	out := outcome{removed: true}
-	for _, rule := range append([]*Rule{own}, rules...) {
-		if rule != own && (rule == alwaysFails || rule.Severity != result.SeverityError && !strings.HasPrefix(rule.ID, "MA1")) {
+	hostRules := []*Rule{sidecarCutsUsedHost, sidecarOmitsNamedHost} // even their warnings mean that a client loses a host
+	for _, rule := range slices.Concat([]*Rule{own}, hostRules, rules) {
+		losesHost := slices.Contains(hostRules, rule)
+		if rule != own && !losesHost && (rule == alwaysFails || rule.Severity != result.SeverityError && !strings.HasPrefix(rule.ID, "MA1")) {
 			continue // it reports no errors
 		}
 		all, counts := after.countAt(rule), map[findingPlace]int{}
 		for _, f := range after.findingsOf(rule) {
-			if f.Severity == result.SeverityError {
+			if f.Severity == result.SeverityError || losesHost {
 				counts[placeOfFinding(f)] = all[placeOfFinding(f)]
 			}
 		}

@@ -61,7 +61,7 @@ type Call struct {
 	Client   string            `json:"client,omitempty"` // IP address of a gateway's external client, if policies depend on it
 	// ClientCert is true if the client presents a certificate that the server trusts.
 	ClientCert bool `json:"clientCert,omitempty"`
-	// ByProxy is true if the proxy itself sends the request to an extension provider, such as a trace collector.
+	// ByProxy is true if the proxy itself sends the request, for example to a trace collector or a rate limit service.
 	ByProxy bool `json:"byProxy,omitempty"`
 }
 
@@ -151,7 +151,7 @@ type Fix struct {
 	YAML   string `json:"yaml"`
 	// The next failure in the request path after this fix, if any.
 	Then string `json:"then,omitempty"`
-	Cost *Cost  `json:"cost,omitempty"` // effect of the fix on the rest of the mesh; set only with --cost
+	Cost *Cost  `json:"cost,omitempty"` // effect of the fix on the rest of the mesh; set by explain --cost, and by lint on a small mesh
 }
 
 // Cost is the effect of a fix on the whole mesh.
@@ -159,6 +159,8 @@ type Cost struct {
 	Proxies int   `json:"proxies"` // number of proxies whose configuration changes
 	Failing int   `json:"failing"` // number of requests that start to fail
 	Bytes   int64 `json:"bytes"`   // change in total configuration size
+	// One of the requests that start to fail, with its client and outcome.
+	Example string `json:"example,omitempty"`
 }
 
 // Cause is a reason for a request's outcome.

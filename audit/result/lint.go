@@ -19,6 +19,8 @@ type Lint struct {
 	// Problems with input documents.
 	Diagnostics []Diagnostic `json:"diagnostics,omitempty"`
 	Filtered    int          `json:"filtered,omitempty"` // number of findings hidden by -n, -l or --filter-namespace
+	// True if the mesh is too large to check which requests each fix breaks, so the fixes have no cost.
+	FixCostsSkipped bool `json:"fixCostsSkipped,omitempty"`
 	// The kubeconfig context, if a live cluster was read.
 	Context string `json:"context,omitempty"`
 }

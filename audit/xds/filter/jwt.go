@@ -19,6 +19,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/audit/xds/run"
 )
 
 // placeholderBytes is the length of the key set that istiod sends while it could
@@ -59,6 +60,11 @@ func (b *Builder) keyCluster(uri string) (string, bool) {
 		return envoy.OutboundCluster(port, "", host), true
 	}
 	return cluster, ok
+}
+
+// JWKSCluster returns the cluster from which proxies fetch a jwksUri. remote is false if istiod fetches the keys instead.
+func JWKSCluster(view *mesh.View, uri string) (cluster string, remote bool) {
+	return (&Builder{Run: &run.Run{View: view}}).keyCluster(uri)
 }
 
 // jwtFilter checks the tokens of the RequestAuthentications that apply; nil:

@@ -104,7 +104,7 @@ var outcomeRules = []func(*classifier, *verdict){
 	(*classifier).weighAnonymousClient,
 	(*classifier).weighAssumptions,
 	(*classifier).checkDroppedPath,
-	(*classifier).skipLostProviders,
+	(*classifier).skipLostCallouts,
 }
 
 type classifier struct {
@@ -129,9 +129,9 @@ type classifier struct {
 	standIns  *standIns // nil without traffic data
 	retraced  map[dependency.ExactRequest]bool
 
-	lostProviders func() []*reach.Difference
-	reported      map[target]reach.Set // see recordReported
-	reportedSets  reach.SetPool
+	lostCallouts func() []*reach.Difference
+	reported     map[target]reach.Set // see recordReported
+	reportedSets reach.SetPool
 
 	absent   *absentClients
 	egress   map[*dataplane.Service]bool
@@ -144,7 +144,7 @@ func (a *Analysis) newClassifier(ctx context.Context, comparison *reach.Comparis
 		Comparison: comparison, ctx: ctx, traffic: a.options.Traffic, selected: selected, dependencies: a.dependencies,
 		uncovered: map[string]map[string]bool{}, retraced: map[dependency.ExactRequest]bool{},
 		byWorkload: map[string][]int{}, egress: map[*dataplane.Service]bool{}, replayed: map[replayKey]bool{},
-		lostProviders: sync.OnceValue(comparison.LostProviders), reported: map[target]reach.Set{},
+		lostCallouts: sync.OnceValue(comparison.LostCallouts), reported: map[target]reach.Set{},
 	}
 	for _, client := range c.Clients {
 		if selected != nil && slices.ContainsFunc(client.Pods[:], selected.has) {

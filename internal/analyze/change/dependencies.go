@@ -47,9 +47,8 @@ func (c *classifier) checkDependencies(detail findingDetail, visit func(*verdict
 	if !c.Searched() {
 		return nil
 	}
-	for _, d := range c.lostProviders() {
+	for _, d := range c.lostCallouts() {
 		v := &verdict{Difference: *d, traced: d.After, category: broken, presumed: c.traffic != nil}
-		v.Clients = v.Clients.Without(c.reported[target{d.Request.Host, d.Request.Port, true}])
 		isSelectedRelay := d.Client.Kind == reach.System && c.selected.has(d.Client.Pods[reach.Head])
 		if c.selected != nil && !isSelectedRelay {
 			v.Clients = v.Clients.Intersect(c.selectedClients)
@@ -76,7 +75,7 @@ func (c *classifier) checkDependencies(detail findingDetail, visit func(*verdict
 }
 
 func (c *classifier) checkAddress(client *reach.Client, r *dependency.Record, visit func(*verdict)) error {
-	for _, d := range c.NamedDestinations(client, reach.Address{Host: r.Name, Port: r.Port, Scheme: dataplane.Scheme(r.Scheme)}) {
+	for _, d := range c.NamedDestinations(client, r.NamedAddress()) {
 		hosts := []string{dependency.ServiceHost(d.Request.Host), r.Host}
 		var found []*verdict
 		err := c.DifferencesTo(c.ctx, client, d, func(difference *reach.Difference) {
@@ -128,13 +127,13 @@ func serverHasNewPort(d *reach.Difference) bool {
 	})
 }
 
-// skipLostProviders removes the proxies that lose a provider from the clients whose requests to it become passthrough traffic.
+// skipLostCallouts removes the proxies that lose a callout from the clients whose requests to it become passthrough traffic.
 // checkDependencies reports their failure.
-func (c *classifier) skipLostProviders(v *verdict) {
+func (c *classifier) skipLostCallouts(v *verdict) {
 	if v.category != passthrough {
 		return
 	}
-	for _, d := range c.lostProviders() {
+	for _, d := range c.lostCallouts() {
 		if d.Request.Host == v.Destination.Request.Host && d.Request.Port == v.Request.Port {
 			v.Clients = v.Clients.Without(d.Clients)
 		}

@@ -33,7 +33,7 @@ func hostOf(d *reach.Difference) string {
 
 func describeRequest(d *reach.Difference) result.Call {
 	r := &d.Request
-	call := result.Call{Protocol: string(r.Scheme), Host: hostOf(d), Port: r.Port, ByProxy: r.ByProxy}
+	call := result.Call{Protocol: string(r.Scheme), Host: hostOf(d), Port: r.Port, ByProxy: r.Callout != nil}
 	if r.Host != d.Destination.Request.Host {
 		call.Host = r.Host
 	}
@@ -110,6 +110,9 @@ func describeOutcome(s *reach.Summary) result.Outcome {
 		outcome.Text = deliveryText(r, o, outcome.AnsweredBy)
 	} else if outcome.Text = problemText(o); outcome.Share < 1-reach.Epsilon {
 		outcome.Text += " for " + percent(outcome.Share) + " of requests"
+	}
+	if r.Callout != nil && o.Reason == dataplane.NoCluster {
+		outcome.Text += " (no cluster) for the " + r.Callout.String() + ", so " + r.Callout.Consequence()
 	}
 	if o.Reason == dataplane.EndpointsNotInInput {
 		outcome.Text = deliveryText(r, o, outcome.AnsweredBy) + "; success " + outcome.Text

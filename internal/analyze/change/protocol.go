@@ -11,16 +11,17 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/shared/podtext"
 )
 
 // checkProtocol handles a port whose declared protocol changes. The application still speaks the
-// same protocol, but no manifest says which one, so either declaration can be the wrong one.
+// same protocol. Unless a client's URL or the traffic data shows which one, either declaration can be the wrong one.
 func (c *classifier) checkProtocol(v *verdict) {
 	if !v.Destination.Redeclared() && v.Client.Kind != reach.GatewayClient {
 		return
 	}
 	before, after := v.Destination.Ports[reach.Base], v.Destination.Ports[reach.Head]
-	if c.checkObservedProtocol(v) {
+	if c.checkObservedProtocol(v) || c.checkNamedProtocol(v) {
 		return
 	}
 	if v.Client.Kind == reach.GatewayClient {
@@ -44,6 +45,7 @@ func (c *classifier) checkProtocol(v *verdict) {
 			Fate: dataplane.Unknown.String(), Share: 1, Reason: dataplane.ProtocolMismatch,
 			Text: fmt.Sprintf("depends on whether the application supports %s, the protocol that its Service port now declares", required),
 		}
+	case required == needsHTTP && c.isNamedAsHTTP(v.Before.Worst.Backend()):
 	case isDatabasePort(before):
 		v.category, v.after = broken, &result.Outcome{
 			Fate: dataplane.Rejected.String(), Judged: true, Share: 1, Reason: dataplane.ProtocolMismatch,
@@ -54,6 +56,34 @@ func (c *classifier) checkProtocol(v *verdict) {
 			"the application on port %d is assumed to support %s, the newly declared protocol. If it does not, "+
 				"all requests to this port will fail", before.Number, required)})
 	}
+}
+
+// checkNamedProtocol believes the clients' URLs, and reports whether they decide a failure that the port's declarations would not.
+func (c *classifier) checkNamedProtocol(v *verdict) bool {
+	if v.Client.Kind != reach.Workload || v.category != broken && v.category != uncertain {
+		return false
+	}
+	to := dataplane.Backend{Host: v.Destination.Name(), Port: v.Request.Port}
+	named := c.witnesses.ByProtocol(to.Host, to.Port)
+	senders := named[podtext.Opaque]
+	switch {
+	case v.Request.Scheme.IsHTTP() && !v.Request.Scheme.IsTLS():
+		senders = c.reportedSets.Union(named[podtext.PlainHTTP], named[podtext.WebSocket])
+	case c.isNamedAsHTTP(to):
+		v.category = ignored
+		return false
+	}
+	if !v.Clients.Overlaps(senders) || plausible(v.Request.Scheme, v.Destination.Ports[reach.Head], v.Destination.Ports[reach.Base]) {
+		return false
+	}
+	v.Clients = v.Clients.Intersect(senders)
+	return true
+}
+
+// isNamedAsHTTP reports whether some URL shows that a port serves plaintext HTTP, and none contradicts it.
+func (c *classifier) isNamedAsHTTP(port dataplane.Backend) bool {
+	named := c.witnesses.ByProtocol(port.Host, port.Port)
+	return named[podtext.Opaque].Empty() && (!named[podtext.PlainHTTP].Empty() || !named[podtext.WebSocket].Empty())
 }
 
 // checkObservedProtocol keeps the failure of the clients whose traffic protocol detection did not recognize as HTTP,

@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -103,6 +104,10 @@ func (s *pathSuspects) addPath(p *dataplane.Path, client *dataplane.Pod) {
 				s.addHost(envoy.ParseClusterName(step.Envoy.Effects.Checks[i].Cluster).Host)
 				roles |= asClient
 			}
+		}
+		if callout := cmp.Or(step.Callout, step.Flow.Request.Callout); callout != nil {
+			s.addHost(callout.Host)
+			roles |= asClient
 		}
 		if step.Startup != nil || step.Rejection != nil || step.Check != nil || client == nil && step.Flow.From == nil {
 			roles |= asClient

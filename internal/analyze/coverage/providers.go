@@ -2,16 +2,22 @@ package coverage
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // checkHiddenProviders reports the Sidecars that stop importing services while a proxy uses an extension provider
 // whose service is unknown. Without its cluster, Envoy denies requests, loses telemetry or rejects listeners.
 func (c *Comparison) checkHiddenProviders() {
-	if !slices.ContainsFunc(c.Diff.Changes, func(change result.Change) bool { return change.Kind == result.Lost }) {
+	losesConfig := slices.ContainsFunc(c.Diff.Changes, func(change result.Change) bool { return change.Kind == result.Lost })
+	if !losesConfig && len(c.Head.Callouts()) == 0 {
 		return
 	}
 	before := map[string]*mesh.Proxy{}
@@ -34,6 +40,7 @@ func (c *Comparison) checkHiddenProviders() {
 			continue
 		}
 		delete(before, name) // one replica is enough
+		c.checkUndefinedCallouts(previous, pod.Proxy(), scopeOf)
 		uses := scope.UnknownProviders(pod.Proxy())
 		if len(uses) == 0 {
 			continue
@@ -52,4 +59,32 @@ func stopsImporting(before, after *scope.Scope) bool {
 	return slices.ContainsFunc(before.Services, func(svc *scope.Service) bool {
 		return after.Service(svc.Host) == nil && after.View.ServicesByHost(svc.Host) != nil
 	})
+}
+
+// checkUndefinedCallouts reports a filter's host that the change hides, if its service is not in the input. No prediction has its cluster.
+func (c *Comparison) checkUndefinedCallouts(before, after *mesh.Proxy, scopeOf func(*mesh.Proxy) *scope.Scope) {
+	for _, callout := range c.Head.Callouts().OfFilters(after) {
+		isUndefined := callout.Host != "" && len(before.View.ServicesByHost(callout.Host))+len(after.View.ServicesByHost(callout.Host)) == 0
+		if !isUndefined || !c.Head.MayBeSupplied(after.View, callout) {
+			continue
+		}
+		if wouldReceive(before, scopeOf(before), callout) && !wouldReceive(after, scopeOf(after), callout) && c.Head.Uses(after, callout) {
+			c.gaps.Block("callout-host-hidden", callout.Source,
+				"The change can hide %s from the proxies that call it. Without its cluster, %s. To check this, add its Service or ServiceEntry "+
+					"with -f, or use --on with a cluster snapshot.", callout.Host, effect.Wording(callout.Consequence()))
+		}
+	}
+}
+
+// wouldReceive reports whether a proxy would get the cluster of a callout, if a public service had its host.
+func wouldReceive(proxy *mesh.Proxy, s *scope.Scope, callout *dataplane.Callout) bool {
+	if proxy.Kind == mesh.RouterProxy && proxy.View.Flags.FilterGatewayClusterConfig {
+		listsHost := func(f *snapshot.EnvoyFilter) bool {
+			return strings.Contains(f.Annotations[dependency.ReferencedServices], callout.Host)
+		}
+		return callout.Source.Kind == "RequestAuthentication" ||
+			proxy.View.Behaviours.GatewayExtras && slices.ContainsFunc(dataplane.EnvoyFiltersOf(proxy), listsHost)
+	}
+	namespace := dependency.Record{Host: callout.Host}.Service().Namespace
+	return s.Sidecar == nil || dependency.Imports(s.Sidecar.Spec, proxy.Namespace, namespace, callout.Host)
 }

@@ -21,7 +21,7 @@ type Doubt struct {
 
 // doubts has nil for a failure that the input always proves. A reason without a row depends on the backend.
 var doubts = map[Reason]func(*Network, *Path) Doubt{
-	FaultInjected: nil, DirectResponse: nil, NoRoute: nil, InvalidToken: nil, RoutingLoop: nil, AuthorizerFailed: nil,
+	FaultInjected: nil, DirectResponse: nil, NoRoute: nil, InvalidToken: nil, RoutingLoop: nil, AuthorizerFailed: nil, CalloutFailed: nil,
 
 	DeniedByPolicy:    (*Network).identityDoubt,
 	NoHealthyUpstream: (*Network).podsDoubt,

@@ -49,6 +49,7 @@ func (n *Network) branchesOf(f *Flow, walk calls.Walk) (branches []branch) {
 		}
 		step.applyRejections(n.rejectionsAt(f.At, n.EnvoyFor(f)))
 		n.authorize(f, step)
+		n.failCallouts(f, step)
 		share := b.Share
 		if late := timedOut(f, step); late.share > 0 {
 			if branches, share = append(branches, late), share-late.share; share <= 0 {
@@ -121,6 +122,9 @@ func (n *Network) inspectEnvoy(f *Flow, survey *calls.Survey, fp *Fingerprint) {
 	fp.add(n.egressDigest(f.At))
 	for _, rejected := range n.rejectionsAt(f.At, n.EnvoyFor(f)) {
 		fp.addText(rejected.Resource())
+	}
+	for _, c := range n.blockedCallouts(f.At) {
+		fp.addText(c.Cluster)
 	}
 	for _, peer := range survey.Peers {
 		fp.addConditions(n.peerCondition(peer))

@@ -37,7 +37,8 @@ func (p *Path) failedStage() stage {
 		return routing
 	case last.Block != nil, last.Startup != nil, last.Hop == CrossCluster:
 		return connecting
-	case reason == DeniedByPolicy && !last.Authorization.RequiresMTLS(), reason == InvalidToken, reason == AuthorizerFailed:
+	case reason == DeniedByPolicy && !last.Authorization.RequiresMTLS(), reason == InvalidToken, reason == AuthorizerFailed,
+		reason == CalloutFailed:
 		return authorization
 	}
 	return handshake

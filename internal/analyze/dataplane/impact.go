@@ -77,7 +77,8 @@ func NewImpact(base, head *Network, edited edits.List, namespaces ...string) *Im
 		if oldGroup == nil || group == nil || diverted.outbound {
 			return nil
 		}
-		if diverted.any || hasAuthorizer(pod.proxy) || !sameResources(&oldGroup.Resources, &group.Resources) {
+		lacksCluster := len(base.blockedCallouts(old))+len(head.blockedCallouts(pod)) > 0
+		if diverted.any || lacksCluster || hasAuthorizer(pod.proxy) || !sameResources(&oldGroup.Resources, &group.Resources) {
 			x.pods[pod] = true
 		}
 		if pair := [2]*result.Scope{base.configs.scopes[oldGroup.Scope], head.configs.scopes[group.Scope]}; !scopes[pair] {

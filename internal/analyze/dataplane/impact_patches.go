@@ -39,15 +39,14 @@ var destinationWords = []string{"cluster", "rds", "eds", "address", "endpoint", 
 
 // namesDestination reports whether the value of a patch can select a destination, or adds an external authorizer.
 func namesDestination(value *structpb.Value) bool {
-	normalized := func(text string) string { return strings.ToLower(strings.ReplaceAll(text, "_", "")) }
 	for key, field := range value.GetStructValue().GetFields() {
-		key = normalized(key)
+		key = normalizedKey(key)
 		if slices.ContainsFunc(destinationWords, func(word string) bool { return strings.Contains(key, word) }) ||
 			key == "type" || namesDestination(field) {
 			return true
 		}
 	}
-	text := normalized(value.GetStringValue())
+	text := normalizedKey(value.GetStringValue())
 	return strings.Contains(text, "extauthz") || strings.Contains(text, "originaldst") ||
 		slices.ContainsFunc(value.GetListValue().GetValues(), namesDestination)
 }

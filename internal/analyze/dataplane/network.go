@@ -18,6 +18,7 @@ type Network struct {
 	Mesh *mesh.Mesh
 	// Analyzer inspects the Envoy configurations of this network.
 	Analyzer *calls.Analyzer
+	Callouts func() Callouts
 
 	pods         func() *podIndex
 	services     func() *serviceIndex
@@ -31,6 +32,7 @@ type Network struct {
 	startup      *startupState
 	failovers    failoverCache
 	balancers    balancerCache
+	clusterUses  map[clusterUse]bool // see Uses
 
 	ztunnelDaemonSets func() []*snapshot.Workload
 	secretShares      func() []secretShare
@@ -61,6 +63,8 @@ func FromAudit(m *mesh.Mesh, audit *result.Audit) *Network {
 		ztunnels:   map[*mesh.View]*ztunnelState{},
 		rejections: rejectionCache{byConfig: map[*calls.Proxy]func() []*Rejection{}, risks: map[*mesh.View]Risk{}},
 	}
+	n.clusterUses = map[clusterUse]bool{}
+	n.Callouts = sync.OnceValue(func() Callouts { return NewCallouts(m) })
 	n.secretShares = sync.OnceValue(func() []secretShare { return findSecretShares(m) })
 	return n.addClusters()
 }

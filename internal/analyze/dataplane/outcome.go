@@ -41,6 +41,7 @@ const (
 	ProtocolMismatch  Reason = "ProtocolMismatch"
 	FaultInjected     Reason = "FaultInjected"
 	AuthorizerFailed  Reason = "AuthorizerFailed"
+	CalloutFailed     Reason = "CalloutFailed"
 	ConfigRejected    Reason = "ConfigRejected"
 	InvalidTrustRoots Reason = "InvalidTrustRoots"
 	RejectedByProxy   Reason = "RejectedByProxy" // any other error

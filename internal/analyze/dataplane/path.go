@@ -44,6 +44,7 @@ type Step struct {
 	Rejection *Rejection      // set if the request needs a resource that Envoy rejects
 	Lacking   *Rejection      // set if the request goes to another listener, because Envoy rejects the right one
 	Check     *Path           // the failed request to an external authorizer
+	Callout   *Callout        // set if a filter ends the request, because the proxy lacks this cluster
 	Startup   *StartupProblem // set if the client or the server cannot start, or may not
 	Recursive bool            // the authorizer's own sidecar would have to consult the authorizer
 

@@ -2,112 +2,93 @@ package dataplane
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 	meshconfig "istio.io/api/mesh/v1alpha1"
 
-	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/xds/filter"
 )
 
-// Provider is an extension provider of the mesh configuration. Envoy connects to its service through a cluster that it finds by name.
-type Provider struct {
-	Name string
-	Role ProviderRole
-	Host string // empty if the provider has no service
-	Port int
-
-	scheme Scheme
-}
-
-// ProviderRole is what proxies use a provider for.
-type ProviderRole string
-
-// The roles of providers that have a service.
-const (
-	TracingProvider       ProviderRole = "tracing"
-	AccessLogProvider     ProviderRole = "access log"
-	AuthorizationProvider ProviderRole = "authorization"
-	otherProvider         ProviderRole = "extension"
-)
-
 var providerKinds = map[protoreflect.Name]struct {
-	role   ProviderRole
+	role   string
 	scheme Scheme
 }{
-	"zipkin": {TracingProvider, HTTP}, "datadog": {TracingProvider, HTTP}, "lightstep": {TracingProvider, GRPC},
-	"opencensus": {TracingProvider, GRPC}, "skywalking": {TracingProvider, GRPC}, "opentelemetry": {TracingProvider, GRPC},
-	"envoy_ext_authz_http": {AuthorizationProvider, HTTP}, "envoy_ext_authz_grpc": {AuthorizationProvider, GRPC},
-	"envoy_http_als": {AccessLogProvider, GRPC}, "envoy_tcp_als": {AccessLogProvider, GRPC}, "envoy_otel_als": {AccessLogProvider, GRPC},
+	"zipkin": {tracing, HTTP}, "datadog": {tracing, HTTP}, "lightstep": {tracing, GRPC},
+	"opencensus": {tracing, GRPC}, "skywalking": {tracing, GRPC}, "opentelemetry": {tracing, GRPC},
+	"envoy_ext_authz_http": {"authorization", HTTP}, "envoy_ext_authz_grpc": {"authorization", GRPC},
+	"envoy_http_als": {accessLog, GRPC}, "envoy_tcp_als": {accessLog, GRPC}, "envoy_otel_als": {accessLog, GRPC},
 }
 
-// ProviderOf describes any kind of provider.
-func ProviderOf(config *meshconfig.MeshConfig_ExtensionProvider) Provider {
+const (
+	tracing   = "tracing"
+	accessLog = "access log"
+)
+
+// ProviderOf describes the calls to an extension provider of the mesh configuration. Host is empty if the provider has no service.
+func ProviderOf(config *meshconfig.MeshConfig_ExtensionProvider) Callout {
 	type withService interface {
 		GetService() string // [namespace/]host
 		GetPort() uint32
 	}
-	p := Provider{Name: config.GetName()}
+	c := Callout{Provider: config.GetName(), Effect: providerEffect(config)}
 	for field, value := range config.ProtoReflect().Range {
 		if field.Message() == nil {
 			continue
 		}
 		if settings, ok := value.Message().Interface().(withService); ok {
 			kind, service := providerKinds[field.Name()], settings.GetService()
-			p.Role = cmp.Or(kind.role, otherProvider)
-			p.Host = service[strings.IndexByte(service, '/')+1:]
-			p.Port = int(settings.GetPort())
-			p.scheme = cmp.Or(kind.scheme, HTTP)
+			c.Role = cmp.Or(kind.role, "extension") + " provider " + c.Provider
+			c.Host = service[strings.IndexByte(service, '/')+1:]
+			c.Port = int(settings.GetPort())
+			c.Cluster = envoy.OutboundCluster(c.Port, "", c.Host)
+			c.scheme = kind.scheme
 		}
 	}
 	if config.GetOpentelemetry().GetHttp() != nil {
-		p.scheme = HTTP
+		c.scheme = HTTP
 	}
-	return p
+	return c
 }
 
-func (p Provider) String() string { return string(p.Role) + " provider " + p.Name }
-
-// IsKnown reports whether the provider has a service, and that service is not a placeholder for an unknown host.
-func (p Provider) IsKnown(view *mesh.View) bool {
-	isPlaceholder := func(svc *mesh.Service) bool { return svc.Entry != nil && svc.Entry.Placeholder() }
-	return p.Host != "" && !slices.ContainsFunc(view.ServicesByHost(p.Host), isPlaceholder)
+func providerEffect(config *meshconfig.MeshConfig_ExtensionProvider) CalloutEffect {
+	collector, _ := RequiredCollector(config)
+	switch {
+	case collector != "":
+		return ListenersRejected
+	case config.GetEnvoyExtAuthzHttp().GetFailOpen(), config.GetEnvoyExtAuthzGrpc().GetFailOpen():
+		return CheckSkipped
+	case config.GetEnvoyExtAuthzHttp() != nil, config.GetEnvoyExtAuthzGrpc() != nil:
+		return RequestsFail
+	}
+	return TelemetryLost
 }
 
-// Cluster returns the name of the provider's cluster.
-func (p Provider) Cluster() string { return envoy.OutboundCluster(p.Port, "", p.Host) }
-
-// Request returns a request from a proxy to the provider, without a source.
-func (p Provider) Request() Request {
-	return Request{Scheme: p.scheme, Host: p.Host, Port: p.Port, Path: "/", ByProxy: true}
-}
-
-// HasProviderServices reports whether any control plane has a provider that proxies connect to.
-func HasProviderServices(m *mesh.Mesh) bool {
-	hasService := func(config *meshconfig.MeshConfig_ExtensionProvider) bool { return ProviderOf(config).Host != "" }
-	return slices.ContainsFunc(m.Views, func(v *mesh.View) bool { return slices.ContainsFunc(v.Config.GetExtensionProviders(), hasService) })
-}
-
-// ProvidersInUse returns the providers to whose services a proxy sends spans, access logs or authorization checks.
-func ProvidersInUse(proxy *mesh.Proxy) (list []Provider) {
+// providerCallouts returns the providers to whose services a proxy sends spans, access logs or authorization checks.
+func (v *viewCallouts) providerCallouts(proxy *mesh.Proxy) (list []*Callout) {
+	if len(v.providers) == 0 {
+		return nil
+	}
 	for _, config := range filter.ProvidersInUse(proxy) {
-		if p := ProviderOf(config); p.IsKnown(proxy.View) {
-			list = append(list, p)
+		if c := v.providers[config]; c != nil {
+			list = append(list, c)
 		}
 	}
 	return list
 }
 
-// UnreachableProviders returns the providers in use for which a pod's proxy has no cluster.
-func (n *Network) UnreachableProviders(pod *Pod) []Provider {
-	return slices.DeleteFunc(ProvidersInUse(pod.proxy), func(p Provider) bool { return n.HasClusterFor(pod, p) })
-}
-
-// HasClusterFor reports whether a pod's proxy has the cluster of a provider.
-func (n *Network) HasClusterFor(pod *Pod, p Provider) bool {
-	return n.Analyzer.Cluster(n.Envoy(pod, calls.Outbound), p.Cluster()).Digest != 0
+func indexProviders(view *mesh.View) map[*meshconfig.MeshConfig_ExtensionProvider]*Callout {
+	providers := map[*meshconfig.MeshConfig_ExtensionProvider]*Callout{}
+	for _, config := range view.Config.GetExtensionProviders() {
+		c := ProviderOf(config)
+		if c.Effect == ListenersRejected && len(view.ServicesByHost(c.Host)) == 0 { // istiod then omits the tracer
+			c.Effect = TelemetryLost
+		}
+		if c.IsKnown(view) {
+			providers[config] = &c
+		}
+	}
+	return providers
 }

@@ -225,8 +225,7 @@ func EnvoyFiltersOf(proxy *mesh.Proxy) (out []*snapshot.EnvoyFilter) {
 		if (filter.Namespace == proxy.Namespace || filter.Namespace == proxy.View.RootNamespace) &&
 			scope.Attaches(scope.EnvoyFilterPolicy{EnvoyFilter: filter.Spec}, filter.Namespace, proxy) &&
 			slices.ContainsFunc(filter.Spec.GetConfigPatches(), func(p *networking.EnvoyFilter_EnvoyConfigObjectPatch) bool {
-				context := p.GetMatch().GetContext()
-				return context == networking.EnvoyFilter_ANY || (context == networking.EnvoyFilter_GATEWAY) == (proxy.Kind == mesh.RouterProxy)
+				return patchesKind(p.GetMatch().GetContext(), proxy.Kind)
 			}) {
 			out = append(out, filter)
 		}

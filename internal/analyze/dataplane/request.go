@@ -20,8 +20,8 @@ type Request struct {
 	Scheme Scheme
 	Host   string // host name or literal address
 	Port   int
-	// ByProxy marks a request of the client's Envoy itself, which uses the cluster of the host and port without any listener.
-	ByProxy bool
+	// Callout is set for a request of the client's Envoy itself, which uses a cluster without any listener.
+	Callout *Callout
 	// FromPeer asks for another replica as the source if the host is the name of the client's own pod; see reach.Client.Request.
 	FromPeer bool
 
@@ -96,6 +96,14 @@ var (
 	alpn       = map[Scheme][]string{HTTPS: {"h2", "http/1.1"}, GRPCS: {"h2"}}
 	grpcHeader = http.Header{"Content-Type": {"application/grpc"}}
 )
+
+// AsWebSocket returns the request that opens a WebSocket without TLS.
+func (r *Request) AsWebSocket() Request {
+	upgrade := *r
+	upgrade.Scheme = HTTP
+	upgrade.Header = http.Header{"Connection": {"Upgrade"}, "Upgrade": {"websocket"}}
+	return upgrade
+}
 
 // Authority returns the Host header, which includes the port unless that is the scheme's default.
 func (r *Request) Authority() string {

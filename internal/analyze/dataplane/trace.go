@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
-	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 )
 
@@ -134,11 +133,11 @@ func (n *Network) start(r *Request, flow *Flow) (Hop, error) {
 		return Ingress, nil
 	case pod == nil:
 		return nil, fmt.Errorf("%w: %s/%s", ErrNoSource, r.Source.Namespace, cmp.Or(r.Source.Pod, r.Source.Workload))
-	case r.ByProxy && !pod.HasProxy():
+	case r.Callout != nil && !pod.HasProxy():
 		return nil, fmt.Errorf("%w: %s/%s has no proxy", ErrNoSource, pod.Namespace, pod.Workload())
-	case r.ByProxy:
+	case r.Callout != nil:
 		flow.From = pod
-		return clusterHop{name: envoy.OutboundCluster(r.Port, "", r.Host)}, nil
+		return clusterHop{name: r.Callout.Cluster}, nil
 	case pod.IsWaypoint():
 		return nil, fmt.Errorf("%w: %s/%s is a waypoint, which only forwards requests; specify the client workload instead",
 			ErrNoSource, pod.Namespace, pod.Workload())

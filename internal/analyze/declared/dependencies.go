@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/podtext"
 )
 
 // Dependencies returns the hosts that a workload names only in the head mesh, and cannot reach there.
@@ -148,7 +149,11 @@ func (c *checker) dependencyRequests(r dependency.Record) (examples []dataplane.
 		return nil
 	}
 	add := func(scheme dataplane.Scheme, port int) {
-		examples = append(examples, dataplane.Request{Source: client.Source(), Scheme: scheme, Host: r.Name, Port: port, Path: "/"})
+		request := dataplane.Request{Source: client.Source(), Scheme: scheme, Host: r.Name, Port: port, Path: "/"}
+		if r.ProtocolOn(port) == podtext.WebSocket {
+			request = request.AsWebSocket()
+		}
+		examples = append(examples, request)
 	}
 	if r.Scheme != "" && r.Port != 0 {
 		add(dataplane.Scheme(r.Scheme), r.Port)
@@ -160,6 +165,8 @@ func (c *checker) dependencyRequests(r dependency.Record) (examples []dataplane.
 			case port.Protocol == mesh.UDP, client.Proxy().View.LeadsToIstiod(svc):
 				return nil
 			case r.Scheme == "https" && r.Port != 0: // the application starts TLS, whatever the port declares
+			case r.ProtocolOn(port.Number) == podtext.Opaque && port.Protocol.IsHTTP():
+				add(dataplane.TCP, port.Number)
 			case port.Protocol.IsAuto() && r.Scheme == "":
 				add(dataplane.HTTP, port.Number)
 				add(dataplane.TCP, port.Number)

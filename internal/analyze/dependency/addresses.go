@@ -30,7 +30,7 @@ func NamedAddresses(base, head *Index) Addresses {
 			return
 		}
 		i := slices.IndexFunc(addresses[r.Client], func(known *Record) bool {
-			return known.Name == r.Name && known.Port == r.Port && known.Scheme == r.Scheme && known.Source.Cluster == r.Source.Cluster
+			return known.NamedAddress() == r.NamedAddress() && known.Source.Cluster == r.Source.Cluster
 		})
 		if i < 0 {
 			addresses[r.Client] = append(addresses[r.Client], r)

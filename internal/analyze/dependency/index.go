@@ -48,7 +48,7 @@ func New(m *mesh.Mesh, seen *traffic.Seen) *Index {
 	x.coverage = sync.OnceValue(func() *traffic.Coverage { return seen.Coverage(m) })
 	x.observations = sync.OnceValue(x.observe)
 	x.records = sync.OnceValue(x.collect)
-	x.providers = sync.OnceValue(x.findProviders)
+	x.providers = sync.OnceValue(x.findCallouts)
 	x.sidecars = sync.OnceValue(func() map[string]*mesh.Proxy { return findSidecars(m) })
 	x.classes = sync.OnceValue(func() map[string]bool { return ingressClasses(m.Snapshot) })
 	return x

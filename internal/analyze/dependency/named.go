@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/podtext"
 )
@@ -178,6 +179,7 @@ func (x *Index) recordsFor(r Record, a snapshot.Address) []Record {
 		r.Undefined, r.Weak, hosts = true, r.Weak || !certain, []string{host}
 	}
 	r.Scheme, r.Port, r.Weak = a.Scheme, a.Port, r.Weak || a.Weak
+	r.urlScheme = a.URLScheme
 	if !a.Weak {
 		r.Name = a.Host
 	}
@@ -200,4 +202,25 @@ func (r Record) ProxiedService(proxy *mesh.Proxy) *mesh.Service {
 		return nil
 	}
 	return svc
+}
+
+// ProtocolOn returns the protocol that the record's URL proves for one port of its host.
+func (r Record) ProtocolOn(port int) podtext.Protocol { return r.NamedAddress().ProtocolOn(port) }
+
+// NamedAddress returns the address as the client names it.
+func (r Record) NamedAddress() podtext.Address {
+	return podtext.Address{Host: r.Name, Port: r.Port, Scheme: r.Scheme, URLScheme: r.urlScheme}
+}
+
+// ByProtocol groups the clients that name a host and port after the change, by the protocol of their URL.
+func (w *Witnesses) ByProtocol(host string, port int) map[podtext.Protocol]reach.Set {
+	clients := map[podtext.Protocol]reach.Set{}
+	for _, d := range w.declared().byHost[ServiceHost(host)] {
+		if d.inHead {
+			set := clients[d.ProtocolOn(port)]
+			set.Add(d.client)
+			clients[d.ProtocolOn(port)] = set
+		}
+	}
+	return clients
 }

@@ -21,6 +21,7 @@ import (
 // lint and suggest --check share it. It is not safe for concurrent use.
 type SidecarCheck struct {
 	index    *Index
+	network  *dataplane.Network // see needsImport; nil until it is needed
 	unscoped map[*mesh.View]*scope.Scoper
 	used     map[Client][]Record // observed hosts first
 	absent   map[string][]Client // the observed clients that are not in the input, by namespace
@@ -148,7 +149,8 @@ func (c *SidecarCheck) Omits(s *scope.Scope, proxy *mesh.Proxy, r Record) bool {
 		return false
 	}
 	if r.Kind == Proxy { // Envoy's own connections need the cluster, whatever iptables captures
-		return s.Service(r.Host) == nil
+		svc := s.Service(r.Host)
+		return (svc == nil || r.Port != 0 && svc.Port(r.Port) == nil) && c.needsImport(proxy, r.Callout)
 	}
 	if r.Kind != Observed {
 		svc := r.ProxiedService(proxy)

@@ -36,25 +36,44 @@ func (x *Hosts) proxyRecords(w *workloads) (list []Record) {
 	return list
 }
 
-// findProviders returns the trace collectors, log collectors and authorizers that each workload's sidecar uses. No metric shows them.
-func (x *Index) findProviders() (list []Record) {
-	if !dataplane.HasProviderServices(x.mesh) {
+// findCallouts returns the hosts that each workload's proxy calls itself. No metric shows them.
+func (x *Index) findCallouts() (list []Record) {
+	callouts := dataplane.NewCallouts(x.mesh)
+	if len(callouts) == 0 {
 		return nil
 	}
 	for _, view := range x.mesh.Views {
 		done := map[Client]bool{}
 		for _, proxy := range view.Proxies {
 			client := ClientOf(proxy.Pod)
-			if done[client] || proxy.Kind != mesh.SidecarProxy {
+			if done[client] {
 				continue
 			}
 			done[client] = true
-			for _, p := range dataplane.ProvidersInUse(proxy) {
-				list = append(list, Record{Client: client, Host: p.Host, Name: p.Host, Port: p.Port, Kind: Proxy, relation: p.String()})
+			for _, c := range callouts.Of(proxy) {
+				r := Record{Client: client, Host: c.Host, Name: c.Host, Port: c.Port, Kind: Proxy, Source: c.Source, relation: c.Role, Callout: c}
+				if !c.Source.IsZero() {
+					r.relation += " of"
+				}
+				if c.Host != "" {
+					list = append(list, r)
+				}
 			}
 		}
 	}
 	return list
+}
+
+// needsImport reports whether a proxy has a callout in its configuration, and no EnvoyFilter adds the cluster.
+func (c *SidecarCheck) needsImport(proxy *mesh.Proxy, callout *dataplane.Callout) bool {
+	if callout == nil {
+		return true
+	}
+	if c.network == nil {
+		c.network = dataplane.New(c.index.mesh)
+	}
+	_, isAdded := dataplane.AddedBy(proxy, networking.EnvoyFilter_CLUSTER)[callout.Cluster]
+	return !isAdded && c.network.Uses(proxy, callout)
 }
 
 // clusterDNS returns the cluster's name servers. A resolver retries over TCP, through the sidecar, if an answer is too large for UDP.
@@ -68,7 +87,7 @@ func (x *Hosts) clusterDNS() (hosts []string) {
 	return hosts
 }
 
-// envoyNeeds returns the services that Envoy itself connects to.
+// envoyNeeds returns the services that Envoy might need in addition to its callouts, such as a host whose cluster name a script builds.
 func (x *Hosts) envoyNeeds(c Client, kind mesh.ProxyKind, selects func(scope.Policy, string) bool) (list []Record) {
 	applies := func(policy scope.Policy, owner string) bool {
 		return (owner == c.Namespace || owner == x.View.RootNamespace) && selects(policy, owner)
@@ -83,10 +102,9 @@ func (x *Hosts) envoyNeeds(c Client, kind mesh.ProxyKind, selects func(scope.Pol
 			add(p.String(), result.Ref{}, p.Host)
 		}
 	}
-	// The gateway cluster filter drops JWKS hosts unless Envoy fetches the keys.
-	needsJWKS := kind == mesh.SidecarProxy || slices.Contains([]string{"hybrid", "true", "envoy"}, x.View.Flags.RemoteJWKS)
+	// A Sidecar keeps JWKS hosts even while istiod fetches the keys. The gateway cluster filter adds them when that changes.
 	for _, cfg := range x.View.Policies.RequestAuthentications {
-		if !needsJWKS || !applies(cfg.Spec, cfg.Namespace) {
+		if kind != mesh.SidecarProxy || !applies(cfg.Spec, cfg.Namespace) {
 			continue
 		}
 		for _, rule := range cfg.Spec.GetJwtRules() {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 )
 
@@ -70,6 +71,8 @@ type Record struct {
 	// Passthrough is true if the client's proxy had no configuration for an observed request.
 	Passthrough bool
 	Source      result.Ref // zero for the mesh configuration
+	// Callout is set if the client's proxy calls the host itself.
+	Callout *dataplane.Callout
 
 	// These fields are those of traffic.Use, for an observed host.
 	Age, Idle, Quiet                 time.Duration
@@ -80,6 +83,7 @@ type Record struct {
 	// sharingPort is set if a server reported the host. It lists the other Services that the client might have used.
 	sharingPort *[]string
 	relation    string // what the host is to Source, such as "JWKS host of"
+	urlScheme   string // see podtext.Address
 }
 
 // Service returns the key of the record's Kubernetes Service, or zero for another host.

@@ -17,6 +17,7 @@ type declaredHosts struct {
 type declaration struct {
 	*Record
 	client int
+	inHead bool // otherwise, the record is from the base
 }
 
 func (w *Witnesses) findDeclared() *declaredHosts {
@@ -35,7 +36,7 @@ func (w *Witnesses) findDeclared() *declaredHosts {
 		r := &all[i]
 		for _, id := range ids[r.Client] {
 			if r.AppliesTo(w.comparison.Clients[id]) {
-				declared.byHost[r.Host] = append(declared.byHost[r.Host], declaration{r, id})
+				declared.byHost[r.Host] = append(declared.byHost[r.Host], declaration{r, id, i >= len(kept)})
 			}
 		}
 	}

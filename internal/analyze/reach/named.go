@@ -8,18 +8,12 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/shared/podtext"
 )
-
-// Address is a host that a workload names in its configuration.
-type Address struct {
-	Host   string           // as the workload spells it
-	Port   int              // 0 if unknown
-	Scheme dataplane.Scheme // empty if unknown
-}
 
 // NamedDestinations returns the destinations of an address that Differences did not try, such as a port that no service declares.
 // It omits those that the change cannot affect. It requires Searched.
-func (c *Comparison) NamedDestinations(client *Client, a Address) (list []*Destination) {
+func (c *Comparison) NamedDestinations(client *Client, a podtext.Address) (list []*Destination) {
 	var answers [2]dataplane.Answer
 	for side, network := range c.Networks {
 		answers[side] = network.Resolve(client.Pods[side], a.Host, a.Port)
@@ -70,7 +64,7 @@ func portNumbers(svc *mesh.Service) (numbers []int) {
 }
 
 // namedDestination uses the full name of a Service or its pod. The search adds the short names if they make a difference.
-func (c *Comparison) namedDestination(a Address, port int, answers *[2]dataplane.Answer) *Destination {
+func (c *Comparison) namedDestination(a podtext.Address, port int, answers *[2]dataplane.Answer) *Destination {
 	d := &Destination{Request: dataplane.Request{Host: strings.ToLower(a.Host), Port: port, FromPeer: true}, Named: true}
 	if svc := answers[Base].Service; svc != nil {
 		first, _, _ := strings.Cut(d.Request.Host, ".")
@@ -89,7 +83,10 @@ func (c *Comparison) namedDestination(a Address, port int, answers *[2]dataplane
 	if known := c.catalog.byTarget[d.hostPort()]; len(known) > 0 {
 		d.Ports = known[0].Ports
 	}
-	d.Request.Scheme = schemeOfAddress(a.Scheme, port, cmp.Or(d.Ports[Base], d.Ports[Head]))
+	d.Request.Scheme = schemeOfAddress(dataplane.Scheme(a.Scheme), port, cmp.Or(d.Ports[Base], d.Ports[Head]))
+	if a.ProtocolOn(port) == podtext.WebSocket {
+		d.Request = d.Request.AsWebSocket()
+	}
 	return d
 }
 
@@ -112,7 +109,8 @@ func schemeOfAddress(named dataplane.Scheme, port int, declared *mesh.Port) data
 
 // isTried reports whether Differences has the same destination, for a declared port.
 func (c *Comparison) isTried(d *Destination) bool {
-	return d.Ports != [2]*mesh.Port{} && slices.ContainsFunc(c.catalog.byTarget[d.hostPort()], func(known *Destination) bool {
+	isOrdinary := d.Ports != [2]*mesh.Port{} && d.Request.Header == nil
+	return isOrdinary && slices.ContainsFunc(c.catalog.byTarget[d.hostPort()], func(known *Destination) bool {
 		return known.Request.Scheme == d.Request.Scheme || known.Request.Scheme.IsTLS() && d.Request.Scheme.IsTLS()
 	})
 }

@@ -49,7 +49,7 @@ func actorOf(step *dataplane.Step) string {
 		return "ztunnel of " + name
 	case step.Block != nil:
 		return "NetworkPolicy " + step.Object.Namespace + "/" + step.Object.Name
-	case step.Flow.Request.ByProxy && step.Flow.Origin == nil:
+	case step.Flow.Request.Callout != nil && step.Flow.Origin == nil:
 		return "client's proxy"
 	case step.Hop == dataplane.OutboundCapture, step.Envoy != nil && step.Flow.Via == calls.Outbound:
 		return "client's sidecar"

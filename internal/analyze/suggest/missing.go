@@ -101,6 +101,9 @@ func (dc *dailyCheck) reportOmission(t *target, client string, o dependency.Omis
 		if o.Kind == dependency.Proxy {
 			missing.Provider = o.Reason()
 		}
+		if o.Callout != nil {
+			missing.Consequence = o.Callout.Consequence()
+		}
 		dc.report.Missing = append(dc.report.Missing, missing)
 		if missing.Declared {
 			return

@@ -209,6 +209,8 @@ type MissingHost struct {
 	Declared bool `json:"declared,omitempty"`
 	// Set if the client's proxy itself connects to the host, such as "tracing provider otel".
 	Provider string `json:"provider,omitempty"`
+	// What happens while the proxy cannot reach it, such as "the check is skipped".
+	Consequence string `json:"consequence,omitempty"`
 }
 
 // NoteKind identifies the setting that a Note changes.

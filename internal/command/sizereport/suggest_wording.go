@@ -130,7 +130,7 @@ func missingFindings(r *suggest.Report) []textui.Finding {
 		style, label, headline := textui.Error, "error[MA3008]", "Sidecar does not import "+m.Host
 		impact := "Requests from " + m.Client + " bypass mesh routing and mTLS, or are blocked."
 		if m.Provider != "" {
-			impact = "The proxy of " + m.Client + " cannot reach its " + m.Provider + "."
+			impact = "The proxy of " + m.Client + " cannot reach its " + m.Provider + ", so " + m.Consequence + "."
 		} else if m.Declared {
 			style, label = textui.Warning, "warning[MA3013]"
 			headline = m.Client + " names " + m.Host + ", which " + refText(m.Sidecar) + " does not import"

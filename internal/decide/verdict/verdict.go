@@ -12,7 +12,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/lint"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
 	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
@@ -93,13 +92,4 @@ func (o Options) widened() Options {
 		o.Select, o.Filter, o.SelectsByInput = audit.Selection{}, "", false
 	}
 	return o
-}
-
-// Cost returns what a proposed fix changes for the mesh.
-func Cost(ctx context.Context, before, after *audit.Computation) (*result.Cost, error) {
-	d, err := change.Diff(ctx, change.SideOf(before, "now"), change.SideOf(after, "with the fix"), change.Options{})
-	if err != nil {
-		return nil, err
-	}
-	return &result.Cost{Proxies: d.Summary.Changed, Failing: gate.FailingRequests(d), Bytes: d.Summary.Istiod.Delta()}, nil
 }

@@ -6,33 +6,31 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 )
 
-// LostProviders returns the connections from proxies to their extension providers, such as trace collectors, that lose their cluster.
-// Unlike an application's requests, they cannot become passthrough traffic. One difference has all sidecars that lose a provider.
-func (c *Comparison) LostProviders() (list []*Difference) {
-	if !dataplane.HasProviderServices(c.Networks[Head].Mesh) {
+// LostCallouts returns the proxies' own connections that lose their cluster. One difference has all sidecars that lose a callout.
+func (c *Comparison) LostCallouts() (list []*Difference) {
+	if len(c.Networks[Head].Callouts()) == 0 {
 		return nil
 	}
-	ofSidecars := map[hostPort]*Difference{}
+	ofSidecars := map[*dataplane.Callout]*Difference{}
 	for _, client := range slices.Concat(c.Clients[:c.listed], c.waypoints()) {
 		if !client.Pods[Base].HasProxy() || !client.Pods[Head].HasProxy() {
 			continue
 		}
-		for _, provider := range c.Networks[Head].UnreachableProviders(client.Pods[Head]) {
-			key := hostPort{provider.Host, provider.Port}
-			if !c.Networks[Base].HasClusterFor(client.Pods[Base], provider) {
+		for _, callout := range c.Networks[Head].MissingCallouts(client.Pods[Head]) {
+			if !c.Networks[Base].HasClusterFor(client.Pods[Base], callout) {
 				continue
 			}
-			if known := ofSidecars[key]; known != nil && client.Kind == Workload {
+			if known := ofSidecars[callout]; known != nil && client.Kind == Workload {
 				known.Clients.Add(client.ID)
 				continue
 			}
-			d := c.lostProvider(client, provider)
+			d := c.lostCallout(client, callout)
 			if d == nil {
 				continue
 			}
 			list = append(list, d)
 			if client.Kind == Workload {
-				ofSidecars[key] = d
+				ofSidecars[callout] = d
 			}
 		}
 	}
@@ -56,9 +54,9 @@ func (c *Comparison) waypoints() (clients []*Client) {
 	return clients
 }
 
-// lostProvider returns nil if the connection was known to fail already.
-func (c *Comparison) lostProvider(client *Client, provider dataplane.Provider) *Difference {
-	d := &Destination{Request: provider.Request()}
+// lostCallout returns nil if the connection was known to fail already.
+func (c *Comparison) lostCallout(client *Client, callout *dataplane.Callout) *Difference {
+	d := &Destination{Request: callout.Request()}
 	if !c.wants(d) {
 		return nil
 	}
@@ -75,7 +73,14 @@ func (c *Comparison) lostProvider(client *Client, provider dataplane.Provider) *
 		paths, _ := network.Trace(client.Request(d.Request, side)) // both meshes have the client
 		summaries[side] = Summarize(paths)
 	}
-	if summaries[Base].AlwaysFails() && c.Networks[Base].Doubt(summaries[Base].Worst).Text == "" {
+	if callout.Host == "" { // an EnvoyFilter added the cluster, so only its endpoint has an address
+		to := summaries[Base].Worst.Authorizer()
+		d.Request.Host = to.Host
+		d.Request.Port = to.Port
+	}
+	// The traced request has an invented path, so a policy that denies it proves nothing.
+	isInvented := summaries[Base].Worst.Outcome.Reason == dataplane.DeniedByPolicy && !callout.Source.IsZero()
+	if summaries[Base].AlwaysFails() && !isInvented && c.Networks[Base].Doubt(summaries[Base].Worst).Text == "" {
 		return nil
 	}
 	if client.Kind == System {

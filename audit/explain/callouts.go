@@ -1,0 +1,58 @@
+package explain
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/follow"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+)
+
+func calloutText(t *traced) string {
+	return t.at() + " rejects the request because it has no cluster for " + t.upstream() + ", the " + t.step.Callout.String()
+}
+
+func calloutCauses(t *traced) []result.Cause { return t.missingCluster(t.last.Proxy, t.step.Callout) }
+
+// missingCluster returns the reasons why a proxy lacks the cluster of a callout, and then the resource that needs the cluster.
+func (x *explainer) missingCluster(p *mesh.Proxy, c *dataplane.Callout) []result.Cause {
+	causes := slices.Clip(x.causes.NoCluster(p, c.Cluster, 0))
+	if c.Source.IsZero() {
+		return causes
+	}
+	return append(causes, result.Cause{Object: c.Source, Field: c.Field, Text: "this configuration makes the proxy call " + c.Cluster})
+}
+
+// lostCalloutCauses explains a proxy's own request in a diff.
+func (x *explainer) lostCalloutCauses(pod *dataplane.Pod, call *result.Call) []result.Cause {
+	for _, c := range x.ways.Network().MissingCallouts(pod) {
+		if c.Host == call.Host && c.Port == call.Port {
+			return x.causes.Locate(x.caller.View, x.missingCluster(x.caller, c))
+		}
+	}
+	return nil
+}
+
+// calloutNotes describes the missing clusters of the proxies that a successful request passes through.
+func (x *explainer) calloutNotes(e *follow.End) (notes []string) {
+	network := x.ways.Network()
+	for _, step := range e.Path.Steps {
+		pod := step.Flow.At
+		if !pod.HasProxy() {
+			continue
+		}
+		for _, c := range network.MissingCallouts(pod) {
+			note := fmt.Sprintf("The proxy's own connections to %s fail, so %s. %s lacks the cluster %s, and they cannot use passthrough.",
+				c, c.Consequence(), nameOf(pod.Proxy()), c.Cluster)
+			if network.MayBeSupplied(pod.Proxy().View, c) {
+				note = fmt.Sprintf("The input does not define %s, the %s. If the mesh also lacks it, %s.", c.Host, c, c.Consequence())
+			}
+			if c.Host != "" {
+				notes = append(notes, note)
+			}
+		}
+	}
+	return notes
+}
