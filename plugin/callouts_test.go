@@ -1,6 +1,8 @@
 package plugin_test
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -97,6 +99,9 @@ func (c proxyCaller) write(t *testing.T, hiddenBy string) string {
 	if c.provider != "" {
 		config += ", extensionProviders: [{name: helper, " + c.provider + "}]"
 	}
+	for i := range 5 { // gives suggest something to remove
+		helper += object("Service", fmt.Sprint("other/unused-", i), "ports: [{name: http, port: 80}]")
+	}
 	file := filepath.Join(t.TempDir(), "mesh.yaml")
 	write(t, file, meshtest.Namespaces("shop")+meshtest.MeshConfig(config)+helper+c.manifests+
 		"---\napiVersion: v1\nkind: Namespace\nmetadata: {name: platform}\n"+meshtest.Workload{Name: "platform/helper"}.String()+
@@ -122,7 +127,7 @@ func TestCommandsAgreeOnCallouts(t *testing.T) {
 					want = proxyCaller{}
 				}
 				seen := filepath.Join(t.TempDir(), "seen.csv")
-				write(t, seen, "shop,store,store.shop.svc.cluster.local\nplatform,helper,store.shop.svc.cluster.local\n")
+				write(t, seen, "shop,store,store.shop.svc.cluster.local\n")
 				want.checkDiff(t, base, head, seen)
 				want.checkLintAndExplain(t, head)
 				if hiddenBy == "Sidecar" { // suggest --check covers only Sidecars
@@ -131,11 +136,8 @@ func TestCommandsAgreeOnCallouts(t *testing.T) {
 						t.Errorf("suggest --check should report %q:\n%s%s", want.effect, out, errs)
 					}
 				}
-				if want.effect != "" && hiddenBy == "Sidecar" {
-					_, out, errs := run(t, "suggest", "-f", base, "--traffic", seen, "-n", "shop", "-o", "yaml")
-					if !strings.Contains(out, "platform/") {
-						t.Errorf("suggest should import the host:\n%s%s", out, errs)
-					}
+				if want.effect != "" || caller.manifests == "" { // suggest also keeps a host that a patch only mentions
+					want.checkSuggestions(t, hiddenBy, base, seen)
 				}
 			})
 		}
@@ -175,5 +177,38 @@ func (c proxyCaller) checkLintAndExplain(t *testing.T, file string) {
 	}
 	if !strings.Contains(reports, want) || c.effect == "" && strings.Contains(reports, calledHost) {
 		t.Errorf("explain should report %q:%s", want, reports)
+	}
+}
+
+// checkSuggestions requires that suggest does not propose to hide a called host, and does not keep another one.
+func (c proxyCaller) checkSuggestions(t *testing.T, hiddenBy, file, seen string) {
+	t.Helper()
+	_, out, errs := run(t, "suggest", "-f", file, "--traffic", seen, "-o", "json")
+	var report struct {
+		Proposals json.RawMessage
+		Notes     []struct {
+			Kind  string
+			Steps []string
+		}
+	}
+	err := json.Unmarshal([]byte(out), &report)
+	if err != nil {
+		t.Fatal(err, errs)
+	}
+	var exempted, hidden bool
+	for _, note := range report.Notes {
+		namesHost := strings.Contains(strings.Join(note.Steps, " "), "platform")
+		exempted = exempted || namesHost && note.Kind == "gatewayClusterFilter"
+		hidden = hidden || namesHost && note.Kind != "gatewayClusterFilter"
+	}
+	keeps := !hidden
+	switch hiddenBy {
+	case "Sidecar":
+		keeps = bytes.Contains(report.Proposals, []byte("platform/"))
+	case "gateway filter":
+		keeps = exempted
+	}
+	if keeps != (c.effect != "") {
+		t.Errorf("suggest keeps the host: %t\n%+v\n%s", keeps, report.Notes, report.Proposals)
 	}
 }

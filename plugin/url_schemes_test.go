@@ -11,7 +11,6 @@ import (
 
 // TestURLSchemes changes the declaration of a port that a client names in a URL.
 func TestURLSchemes(t *testing.T) {
-	const incomplete = 3
 	upgrade := meshtest.Object("DestinationRule", "jobs/broker", "host: broker",
 		"trafficPolicy: {connectionPool: {http: {h2UpgradePolicy: UPGRADE}}}")
 	for _, test := range []struct {
@@ -28,7 +27,7 @@ func TestURLSchemes(t *testing.T) {
 		{"http://broker:5672", "tcp", "http", "", plugin.ExitOK}, // although the number is that of AMQP
 		{"lb://broker:5672", "main", "http", "", plugin.ExitOK},
 		{"ws://broker:5672", "main", "http", "", plugin.ExitOK},
-		{"ws://broker:5672", "http", "http", upgrade, incomplete}, // few servers implement RFC 8441
+		{"ws://broker:5672", "http", "http", upgrade, plugin.ExitYes}, // the server's Envoy rejects an upgrade over HTTP/2
 	} {
 		t.Run(test.url+" "+test.before+" to "+test.after, func(t *testing.T) {
 			t.Parallel()

@@ -303,6 +303,9 @@ func (m *mismatch) finding(p *Pass) result.Finding {
 	}
 	if m.rule.MadeOf == nil && right != "" {
 		f.Fix = []result.Fix{{Object: m.rule.Ref(), Field: m.says.Policy, YAML: "tls: " + right}}
+		if right == "null" {
+			f.Fix[0] = removeTLS(m.rule, m.says.Policy)
+		}
 	}
 	if !hostname.IsWildcard(m.rule.Spec.GetHost()) {
 		return f
@@ -315,7 +318,7 @@ func (m *mismatch) finding(p *Pass) result.Finding {
 		f.Severity = result.SeverityWarning
 	}
 	if len(f.Fix) > 0 { // one mode does not fit all
-		f.Fix[0].YAML = "tls: null"
+		f.Fix[0] = removeTLS(m.rule, m.says.Policy)
 	}
 	return f
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 	"github.com/mesh-audit/mesh-audit/internal/shared/podtext"
 )
 
@@ -62,6 +63,12 @@ func (x *Index) findCallouts() (list []Record) {
 		}
 	}
 	return list
+}
+
+// isInEffect is false for the callout of a patch that matches nothing in the client's proxy.
+func (w *Witnesses) isInEffect(d declaration) bool {
+	pod := w.comparison.Clients[d.client].Pods[reach.Head]
+	return d.Callout == nil || pod.HasProxy() && w.comparison.Networks[reach.Head].Uses(pod.Proxy(), d.Callout)
 }
 
 // needsImport reports whether a proxy has a callout in its configuration, and no EnvoyFilter adds the cluster.

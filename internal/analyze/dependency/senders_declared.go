@@ -67,7 +67,7 @@ func (w *Witnesses) Declared(r Request, clients reach.Set) (selected reach.Set) 
 		return clients.Intersect(reach.SetOf(r.Client.ID))
 	}
 	for _, d := range w.declarationsOf(r) {
-		if clients.Has(d.client) && (d.Port == 0 || d.Port == r.Request.Port) {
+		if clients.Has(d.client) && (d.Port == 0 || d.Port == r.Request.Port) && w.isInEffect(d) {
 			selected.Add(d.client)
 		}
 	}
