@@ -3,7 +3,6 @@ package prometheus
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/prometheus/common/model"
@@ -33,7 +32,7 @@ var activity = &subject{
 	metrics:     Metrics{names: []string{httpRequests, tcpConnections, tcpSentBytes, tcpReceivedBytes}},
 	labels:      append(slices.Clone(calls.labels), savedtraffic.ActivityLabel),
 	splitLabels: calls.splitLabels,
-	expression:  activityExpression,
+	ownTerms:    activityTerms,
 	reduce: func(labels model.Metric) model.Metric {
 		if labels[savedtraffic.ActivityLabel] == "" {
 			return nil
@@ -71,7 +70,7 @@ func (c counters) uncountedConnections() string {
 		c.growing(tcpReceivedBytes, withoutHost), withoutBytes, c.present(tcpConnections, withoutHost))
 }
 
-func activityExpression(selector Selector, period time.Duration) string {
+func activityTerms(selector Selector, period time.Duration) []string {
 	c := counters{selector, model.Duration(period)}
 	var terms []string
 	add := func(a savedtraffic.Activity, term string) {
@@ -89,7 +88,7 @@ func activityExpression(selector Selector, period time.Duration) string {
 	}
 	add(savedtraffic.Denied, c.growing(httpRequests, plaintext.with("response_code", "=", "403")))
 	add(savedtraffic.Denied, c.growing(httpRequests, plaintext.with("grpc_response_status", "=", "7")))
-	return strings.Join(terms, "\n    or ")
+	return terms
 }
 
 func withLabel(expression, label, value string) string {

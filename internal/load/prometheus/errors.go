@@ -73,6 +73,8 @@ func (e *exchange) statusError(status int, body []byte) error {
 		kind = unknownParameter
 	case status == http.StatusNotFound:
 		text += ". Specify the address that precedes /api/v1/query, such as https://mimir.example/prometheus"
+	case status == http.StatusRequestURITooLong:
+		text += ". Shorten --prometheus-selector, or specify the server's URL, so that queries use POST"
 	case status == http.StatusTooManyRequests:
 		kind = rateLimited
 	case status == http.StatusGatewayTimeout, timeoutMessage.MatchString(detail):

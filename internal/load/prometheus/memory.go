@@ -21,10 +21,15 @@ const podLabels = "namespace, pod, kubernetes_namespace, kubernetes_pod_name, in
 type podKey struct{ namespace, name string }
 
 // byPod returns the highest value for each pod, so that two scrape jobs do not count a pod twice.
-func (c *Client) byPod(ctx context.Context, expression string) (map[podKey]int64, error) {
-	series, err := c.queryNow(ctx, "max by ("+podLabels+") ("+expression+")")
-	if err != nil {
-		return nil, err
+func (c *Client) byPod(ctx context.Context, selector Selector, expression func(Selector) string) (map[podKey]int64, error) {
+	query := func(s Selector) string { return "max by (" + podLabels + ") (" + expression(s) + ")" }
+	var series model.Vector
+	for _, part := range selector.divide(func(s Selector) bool { return !isTooLong(query(s)) }) {
+		more, err := c.queryNow(ctx, query(part))
+		if err != nil {
+			return nil, err
+		}
+		series = append(series, more...)
 	}
 	named := map[model.LabelValue]podKey{} // by instance
 	keyOf := func(m model.Metric) podKey {
@@ -67,7 +72,9 @@ var podNames = map[string]*regexp.Regexp{
 // MeasureProxies sets the measured memory of the proxies that have metrics.
 // A pod that was synthesized from a manifest gets the highest value of its workload.
 func (c *Client) MeasureProxies(ctx context.Context, proxies []result.Proxy) (measured int, err error) {
-	pods, err := c.byPod(ctx, "max_over_time("+ProxyMemoryMetrics.selectors(c.selector)[0]+"[1h])")
+	pods, err := c.byPod(ctx, c.selector, func(s Selector) string {
+		return "max_over_time(" + ProxyMemoryMetrics.selectors(s)[0] + "[1h])"
+	})
 	if err != nil {
 		return 0, err
 	}
@@ -107,7 +114,6 @@ type IstiodPod struct {
 
 // Istiods returns the running istiod pods of all revisions, sorted by name.
 func (c *Client) Istiods(ctx context.Context) ([]IstiodPod, error) {
-	s := c.selector.String()
 	running := "(" + strings.Join(IstiodMetrics.selectors(c.selector), " or ") + ")"
 	targets, err := c.queryNow(ctx, "group by (cluster, instance) "+running)
 	if err != nil {
@@ -125,17 +131,23 @@ func (c *Client) Istiods(ctx context.Context) ([]IstiodPod, error) {
 		instances = append(instances, regexp.QuoteMeta(string(target.Metric["instance"])))
 	}
 	// Every Go program has this metric, so a week of it would be expensive without the instance matcher.
-	resident := "process_resident_memory_bytes" + c.selector.with("instance", "=~", strings.Join(instances, "|")).String()
-	ofIstiod := " and on (" + podLabels + ") " + running
-	connections, err := c.byPod(ctx, "sum without (version) (pilot_xds"+s+") or 0 * pilot_info"+s)
+	ofInstances := c.selector.with("instance", "=~", strings.Join(instances, "|"))
+	resident := func(format string) (map[podKey]int64, error) {
+		return c.byPod(ctx, ofInstances, func(s Selector) string {
+			return fmt.Sprintf(format, "process_resident_memory_bytes"+s.String()) + " and on (" + podLabels + ") " + running
+		})
+	}
+	connections, err := c.byPod(ctx, c.selector, func(s Selector) string {
+		return fmt.Sprintf("sum without (version) (pilot_xds%s) or 0 * pilot_info%[1]s", s)
+	})
 	if err != nil {
 		return nil, err
 	}
-	current, err := c.byPod(ctx, resident+ofIstiod)
+	current, err := resident("%s")
 	if err != nil {
 		return nil, err
 	}
-	highest, err := c.byPod(ctx, "max_over_time("+resident+"[7d])"+ofIstiod)
+	highest, err := resident("max_over_time(%s[7d])")
 	if err != nil {
 		return nil, err
 	}

@@ -2,9 +2,7 @@ package prometheus
 
 import (
 	"context"
-	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	promv1 "github.com/prometheus/client_golang/api/prometheus/v1"
@@ -63,8 +61,15 @@ func (c *Client) acceptsShorter(ctx context.Context, age int, s slice) bool {
 	if s.length <= probeLength {
 		return false
 	}
-	series, _, err := c.query(ctx, s.query(s.selector, probeLength), c.end(age, s))
-	return err == nil && len(series) > 0
+	found := false
+	for _, query := range s.queries(s.selector, probeLength) {
+		series, _, err := c.query(ctx, query, c.end(age, s))
+		if err != nil {
+			return false
+		}
+		found = found || len(series) > 0
+	}
+	return found
 }
 
 // splitSeries divides a slice by the first label that has several values. The second half is the complement
@@ -76,18 +81,21 @@ func (c *Client) splitSeries(ctx context.Context, age int, s slice) []slice {
 		if err != nil {
 			return nil // some managed services do not list values for a selector
 		}
-		if len(values) < 2 {
+		pattern := halvingPattern(values)
+		if pattern == "" {
 			continue
 		}
-		slices.Sort(values)
-		var patterns []string
-		for _, value := range values[:len(values)/2] {
-			patterns = append(patterns, regexp.QuoteMeta(string(value)))
-		}
 		first, second := s, s
-		first.selector = s.selector.with(label, "=~", strings.Join(patterns, "|"))
-		second.selector = s.selector.with(label, "!~", strings.Join(patterns, "|"))
+		first.selector = s.selector.with(label, "=~", pattern)
+		second.selector = s.selector.with(label, "!~", pattern)
+		if first.hasLongQuery() && !s.hasLongQuery() {
+			return nil
+		}
 		return []slice{first, second}
 	}
 	return nil
+}
+
+func (s slice) hasLongQuery() bool {
+	return slices.ContainsFunc(s.queries(s.selector, s.length), isTooLong)
 }

@@ -19,8 +19,8 @@ type subject struct {
 	labels    []string // that the query keeps
 	// splitLabels divide the series of a query that is too large.
 	splitLabels []string
-	// expression replaces the default, which selects every series with a sample in the period.
-	expression func(Selector, time.Duration) string
+	// ownTerms replaces the default, which selects every series with a sample in the period.
+	ownTerms func(Selector, time.Duration) []string
 	// reduce returns the labels to save, or nil for a series without information.
 	reduce func(model.Metric) model.Metric
 }
@@ -83,14 +83,17 @@ func reduceProxy(labels model.Metric) model.Metric {
 }
 
 func (s *subject) query(selector Selector, period time.Duration) string {
-	expression := s.present
-	if s.expression != nil {
-		expression = s.expression
-	}
-	return "group by (" + strings.Join(s.labels, ", ") + ") (\n    " + expression(selector, period) + ")"
+	return s.union(s.terms(selector, period)...)
 }
 
-func (s *subject) present(selector Selector, period time.Duration) string {
+func (s *subject) union(terms ...string) string {
+	return "group by (" + strings.Join(s.labels, ", ") + ") (\n    " + strings.Join(terms, "\n    or ") + ")"
+}
+
+func (s *subject) terms(selector Selector, period time.Duration) []string {
+	if s.ownTerms != nil {
+		return s.ownTerms(selector, period)
+	}
 	var terms []string
 	for _, name := range s.metrics.names {
 		term := Metrics{names: []string{name}, matchers: s.metrics.matchers}.present(selector, period)
@@ -99,7 +102,7 @@ func (s *subject) present(selector Selector, period time.Duration) string {
 		}
 		terms = append(terms, term)
 	}
-	return strings.Join(terms, "\n    or ")
+	return terms
 }
 
 // selectsClients reports whether a selector can omit the series of a client, but keep others of the same proxy.

@@ -43,7 +43,7 @@ type Traffic struct {
 type TrafficOptions struct {
 	// AllowIncomplete turns partial responses, and failed queries before the last day, into warnings.
 	AllowIncomplete bool
-	// Activity adds the days on which passthrough traffic was sent and answered, with one more query for each day.
+	// Activity adds the days on which passthrough traffic was sent and answered, with two more queries for each day.
 	Activity bool
 	// Saved is the file of earlier runs, whose complete days are not queried again. It can be nil.
 	Saved *savedtraffic.File
@@ -146,11 +146,21 @@ func (r *trafficReader) readDay(ctx context.Context, age int, plan []slice) (acc
 // attemptsPerReplica makes it unlikely (below 0.01%) that no request reaches the only replica that has a day's data.
 const attemptsPerReplica = 8
 
-// readSlice adds the series of all replicas. If it cannot choose the replica, it repeats a query that returns nothing, which is cheap.
 func (r *trafficReader) readSlice(ctx context.Context, age int, s slice) error {
+	for _, query := range s.queries(s.selector, s.length) {
+		err := r.readQuery(ctx, age, s, query)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readQuery adds the series of all replicas. If it cannot choose the replica, it repeats a query that returns nothing, which is cheap.
+func (r *trafficReader) readQuery(ctx context.Context, age int, s slice, query string) error {
 	for _, replica := range append([]*Client{r.Client}, r.replicas...) {
 		for range max(1, attemptsPerReplica*r.randomReplicas) {
-			found, err := r.readSliceFrom(ctx, *replica, age, s)
+			found, err := r.readQueryFrom(ctx, *replica, age, s, query)
 			if err != nil {
 				return err
 			}
@@ -162,14 +172,14 @@ func (r *trafficReader) readSlice(ctx context.Context, age int, s slice) error {
 	return nil
 }
 
-func (r *trafficReader) readSliceFrom(ctx context.Context, client Client, age int, s slice) (found bool, err error) {
+func (r *trafficReader) readQueryFrom(ctx context.Context, client Client, age int, s slice, query string) (found bool, err error) {
 	unlock := func() {}
 	defer func() { unlock() }()
 	client.exchange.beforeDecoding = sync.OnceFunc(func() {
 		r.decoding.Lock()
 		unlock = r.decoding.Unlock
 	})
-	series, partial, err := client.query(ctx, s.query(s.selector, s.length), r.end(age, s))
+	series, partial, err := client.query(ctx, query, r.end(age, s))
 	switch {
 	case err != nil:
 		return false, err

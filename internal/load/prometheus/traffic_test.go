@@ -40,15 +40,19 @@ func oneSample() map[string][]time.Time {
 
 var (
 	queryPeriod     = regexp.MustCompile(`\[(\w+)\]`)
-	workloadMatcher = regexp.MustCompile(`source_workload([=!])~"(.*?)"`)
+	workloadMatcher = regexp.MustCompile(`source_workload([=!])~(".*?")`)
 )
 
 func (s *store) matching(query string, start, end time.Time) (workloads []string) {
-	matchers := workloadMatcher.FindAllStringSubmatch(query, -1)
+	first, _, _ := strings.Cut(query, "}[") // every selector of a query has the same workload matchers
+	matchers := workloadMatcher.FindAllStringSubmatch(first, -1)
 	for workload, samples := range s.samples {
-		excludes := func(m []string) bool { return slices.Contains(strings.Split(m[2], "|"), workload) != (m[1] == "=") }
+		excludes := func(m []string) bool {
+			pattern, _ := strconv.Unquote(m[2])
+			return regexp.MustCompile("^(?:"+pattern+")$").MatchString(workload) != (m[1] == "=")
+		}
 		inPeriod := func(at time.Time) bool { return at.After(start) && !at.After(end) }
-		if !slices.ContainsFunc(matchers, excludes) && slices.ContainsFunc(samples, inPeriod) {
+		if slices.ContainsFunc(samples, inPeriod) && !slices.ContainsFunc(matchers, excludes) {
 			workloads = append(workloads, workload)
 		}
 	}
