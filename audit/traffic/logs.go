@@ -129,13 +129,27 @@ func parseLogTime(text string) (time.Time, bool) {
 
 const proxyContainer = "istio-proxy"
 
+// maxEnvelopes allows for --proxy-logs or a log collector around a format that has a message field itself.
+const maxEnvelopes = 2
+
 func parseLogLine(line string) (e logEntry) {
 	prefix := linePrefix.FindStringSubmatch(line)
 	e.Kubernetes.Pod, e.Kubernetes.Container = prefix[1], prefix[2]
 	e.written = prefix[3]
 	e.parse(line[len(prefix[0]):])
-	if inner := cmp.Or(e.Log, e.Message); !e.isRequest && inner != "" {
+	for range maxEnvelopes {
+		inner := cmp.Or(e.Log, e.Message)
+		if e.isRequest || inner == "" {
+			break
+		}
+		// The inner line is parsed as if it had no envelope.
+		e.Log = ""
+		e.Message = ""
+		source := e.Kubernetes
 		e.parse(strings.TrimSpace(inner))
+		if source.Pod != "" && cmp.Or(source.Namespace, source.VectorNamespace) != "" { // a line cannot speak for another pod
+			e.Kubernetes = source
+		}
 	}
 	return e
 }
@@ -154,7 +168,10 @@ func (e *logEntry) parse(text string) {
 		e.Method = "-"
 	}
 	e.isRequest = e.Cluster != nil || e.Authority != "" || e.Start != ""
-	if e.Cluster == nil && (e.isRequest || e.Log+e.Message == "") {
+	inner := e.Log + e.Message
+	// A format can have a message field beside the cluster.
+	isEnvelope := inner != "" && (anyCluster.MatchString(inner) || !anyCluster.MatchString(text))
+	if e.Cluster == nil && (e.isRequest || !isEnvelope) {
 		e.findCluster(text)
 		return
 	}

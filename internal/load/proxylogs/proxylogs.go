@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"regexp"
 	"strconv"
 	"strings"
@@ -214,14 +213,7 @@ func filter(stream io.Reader, namespace, pod string, recent time.Time) (log Log,
 	}
 }
 
-// withoutSource removes the fields by which log collectors and ztunnel name a line's pod, so that a line cannot speak for another pod.
+// withoutSource removes the field by which ztunnel names a line's pod, so that a line cannot speak for another pod.
 func withoutSource(line string) string {
-	line = strings.TrimSpace(line)
-	var fields map[string]any
-	if json.Unmarshal([]byte(line), &fields) == nil {
-		maps.DeleteFunc(fields, func(key string, _ any) bool { return strings.EqualFold(key, "kubernetes") })
-		text, _ := json.Marshal(fields) // it was decoded from JSON
-		line = string(text)
-	}
-	return strings.ReplaceAll(line, "src.addr", "-")
+	return strings.ReplaceAll(strings.TrimSpace(line), "src.addr", "-")
 }

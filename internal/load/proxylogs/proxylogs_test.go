@@ -131,6 +131,34 @@ func TestEveryLineOfARealEnvoyIsKept(t *testing.T) {
 	}
 }
 
+func TestLinesMeanTheSameAsInATrafficFile(t *testing.T) {
+	const renamed = `{"upstreamCluster": "PassthroughCluster", "upstreamHost": "10.96.1.6:9100", "bytes_sent": 0}`
+	for _, line := range []string{
+		refused, blocked, renamed, strings.Replace(renamed, ": 0", ": 4210", 1),
+		`{"upstream": {"cluster": "PassthroughCluster", "host": "10.96.1.6:9100"}, "bytes_sent": "0"}`,
+		`{"start_time": 1798632091, "cluster": "BlackHoleCluster", "downstreamLocalAddress": "10.96.1.6:9100"}`,
+		`{"message": "cluster=PassthroughCluster upstream_host=10.96.1.6:9100 bytes_sent=0"}`,
+		`{"message": "access", "cluster": "PassthroughCluster", "upstream_host": "10.96.1.6:9100"}`,
+		`{"message": ` + strconv.Quote(renamed) + `}`,
+	} {
+		line = "2026-12-30T12:01:32Z " + strings.TrimSpace(line) + "\n"
+		log, _ := filter(strings.NewReader(line), "shop", "web", time.Now())
+		var records []traffic.Record
+		for _, text := range []string{"[pod/web/istio-proxy] " + line, string(log.Text)} {
+			seen := &traffic.Seen{}
+			err := seen.Read(strings.NewReader(text))
+			if err != nil || len(seen.Records()) != 1 {
+				t.Fatalf("%s: got %v, %+v", text, err, seen.Records())
+			}
+			records = append(records, seen.Records()[0])
+		}
+		file, pod := records[0], records[1]
+		if pod.Host != file.Host || pod.Host == "unknown" || !pod.Passthrough || !slices.Equal(pod.Workloads, file.Workloads) {
+			t.Errorf("%s: got %+v, want %+v", line, pod, file)
+		}
+	}
+}
+
 // FuzzFilter checks that a log cannot speak for another pod.
 func FuzzFilter(f *testing.F) {
 	f.Add(stamped(0, refused))
