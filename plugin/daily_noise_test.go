@@ -4,11 +4,13 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/shared/ignore"
 )
 
 // newNoisyReplay has traffic that looks like an outage from a day on. On the last day, each client has a real one.
@@ -34,21 +36,27 @@ func (r *replay) paste(t *testing.T, line string) {
 		"  annotations:\n    owner: shop\n    "+line+"\nspec:\n  egress:\n  - hosts:\n    - ./*\n")
 }
 
-// acknowledgeNoise pastes the line that the check prints for each noisy client, and returns the last result.
+// acknowledgeNoise pastes the printed line with only the entries of the noisy clients, and returns the last result.
 func (r *replay) acknowledgeNoise(t *testing.T, today int, pasted map[string]bool, flags []string) (int, *suggest.Report) {
-	for {
-		status, report := r.report(t, today, 15, flags...)
-		i := slices.IndexFunc(report.Signs.Annotations, func(a suggest.Annotation) bool { return r.oneWay[a.Client] != nil })
-		if i < 0 {
-			return status, report
-		}
-		a := report.Signs.Annotations[i]
-		if pasted[a.Client] {
-			t.Fatalf("day %d: %s needs a second line: %s", today, a.Client, a.Line)
-		}
-		pasted[a.Client] = true
-		r.paste(t, a.Line)
+	status, report := r.report(t, today, 15, flags...)
+	if len(report.Signs.Annotations) == 0 {
+		return status, report
 	}
+	a := report.Signs.Annotations[0]
+	noisy := slices.DeleteFunc(a.Clients, func(client string) bool { return r.oneWay[client] == nil })
+	if len(noisy) == 0 {
+		return status, report
+	}
+	for _, client := range noisy {
+		if pasted[client] {
+			t.Fatalf("day %d: %s needs a second line: %s", today, client, a.Line)
+		}
+		pasted[client] = true
+	}
+	key, quoted, _ := strings.Cut(a.Line, " ")
+	entries := slices.DeleteFunc(ignore.Parse(strings.Trim(quoted, `"`)), func(e ignore.Entry) bool { return r.oneWay[e.Client] == nil })
+	r.paste(t, key+" "+strconv.Quote(ignore.Append("", entries...)))
+	return r.report(t, today, 15, flags...)
 }
 
 func TestNoiseOverThreeWeeks(t *testing.T) {

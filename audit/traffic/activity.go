@@ -59,8 +59,8 @@ func activityOf(r *Record, end time.Time) (a Activity) {
 	return a
 }
 
-// lastPassthrough returns Use.Quiet and Use.Answered for a record with dates.
-func (c *Coverage) lastPassthrough(r *Record) (quiet time.Duration, isAnswered bool) {
+// lastPassthrough returns Use.End, Use.Quiet and Use.Answered for a record with dates.
+func (c *Coverage) lastPassthrough(r *Record) (end time.Time, quiet time.Duration, isAnswered bool) {
 	var logged, answered timeline.Set
 	days := map[savedtraffic.Activity]timeline.Set{}
 	for i := range r.sightings {
@@ -80,17 +80,22 @@ func (c *Coverage) lastPassthrough(r *Record) (quiet time.Duration, isAnswered b
 	quiet = math.MaxInt64
 	switch {
 	case !sent.IsZero():
-		quiet = c.end.Sub(sent.End())
+		end = sent.End()
+		quiet = c.end.Sub(end)
 	case !series.IsZero():
-		quiet = c.end.Sub(series.Start())
+		end = series.Start()
+		quiet = c.end.Sub(end)
 	case logged.IsZero():
 		quiet = 0
 	}
 	if !logged.IsZero() {
 		quiet = min(quiet, c.endOfLogs().Sub(logged.End()))
 	}
+	if logged.End().After(end) {
+		end = logged.End()
+	}
 	isAnswered = !r.blackHole && !answered.IsZero() && sent.Union(logged).End().Sub(answered.End()) < timeline.Day
-	return max(quiet, 0), isAnswered
+	return end, max(quiet, 0), isAnswered
 }
 
 // endOfLogs is the end of the data, for the age of a log line. The last day of the metrics might just have begun.

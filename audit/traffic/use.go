@@ -15,6 +15,8 @@ type Use struct {
 	Hosts []string
 	// Age and Idle are the times from the first and from the last occurrence to the end of the data, if they are known.
 	Age, Idle time.Duration
+	// End is the time at which the traffic was last sent, at the latest. It is zero if Undated is true.
+	End time.Time
 	// Undated is true if a file has the record without dates. Age is then a lower bound.
 	Undated bool
 	// Plaintext is true if a server received the traffic without mutual TLS.
@@ -68,10 +70,11 @@ func (c *Coverage) Use(r *Record) Use {
 	u.OnlyPlaintext = u.Plaintext && !slices.ContainsFunc(r.sightings, func(seen sighting) bool { return seen.security == mutualTLS })
 	u.Age = observed.age(c.end)
 	if !u.Undated {
-		u.Idle = max(c.end.Sub(observed.dates.End()), 0)
+		u.End = observed.dates.End()
+		u.Idle = max(c.end.Sub(u.End), 0)
 	}
 	if !u.Undated && r.Passthrough {
-		u.Quiet, u.Answered = c.lastPassthrough(r)
+		u.End, u.Quiet, u.Answered = c.lastPassthrough(r)
 	}
 	return u
 }

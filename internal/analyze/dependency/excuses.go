@@ -49,6 +49,16 @@ func (o Omission) ByPort() []Omission {
 	return slices.CompactFunc(uses, func(a, b Omission) bool { return a.Port == b.Port })
 }
 
+// UsesOf returns the records with the same excuse that an acknowledgment of a port would cover.
+func (o Omission) UsesOf(port int) (uses []Record) {
+	for i := range o.alike {
+		if use := &o.alike[i]; use.Port == port || use.Port == 0 {
+			uses = append(uses, use.Record)
+		}
+	}
+	return uses
+}
+
 // Acknowledgment returns the entry of a Sidecar's annotations for an observed host. An entry can name the host or its address.
 func (c *SidecarCheck) Acknowledgment(annotations map[string]string, proxy *mesh.Proxy, r Record) (ignore.Entry, bool) {
 	annotation := annotations[result.IgnoreAnnotation]
@@ -60,7 +70,7 @@ func (c *SidecarCheck) Acknowledgment(annotations map[string]string, proxy *mesh
 		destinations = append(destinations, svc.AddressesFor(proxy)...)
 	}
 	for _, destination := range destinations {
-		entry, found := ignore.Find(annotation, r.Client.String(), destination, r.Port)
+		entry, found := ignore.Find(annotation, r.Client.String(), destination, r.Port, r.End)
 		if found && entry.Destination != ignore.Unknown {
 			return entry, true
 		}

@@ -83,7 +83,7 @@ func (x *Index) addDestination(o *Observation, c Client) {
 	r := Record{
 		Client: c, Name: o.Host, Port: o.Port, Kind: Observed, Passthrough: o.Passthrough, Age: o.Age, Idle: o.Idle, Undated: o.Undated,
 		Quiet: o.Quiet, Answered: o.Answered, OnlyPlaintext: o.OnlyPlaintext, ResponseUnknown: o.ResponseUnknown, Address: o.Address,
-		Source: result.Ref{Kind: "File", Name: o.Source.File, Source: o.Source}, relation: "observed",
+		Source: result.Ref{Kind: "File", Name: o.Source.File, Source: o.Source}, relation: "observed", End: o.End,
 	}
 	if o.DestinationOnly {
 		r.sharingPort = new(o.Hosts[1:])

@@ -76,6 +76,7 @@ type Record struct {
 
 	// These fields are those of traffic.Use, for an observed host.
 	Age, Idle, Quiet                 time.Duration
+	End                              time.Time
 	Undated, Answered, OnlyPlaintext bool
 	ResponseUnknown                  bool
 	Address                          string

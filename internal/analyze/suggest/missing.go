@@ -109,7 +109,7 @@ func (dc *dailyCheck) reportOmission(t *target, client string, o dependency.Omis
 			return
 		}
 		for _, use := range o.ByPort() {
-			dc.offerAnnotation(t, finding, o.Client.String(), use.Host, use.Port)
+			dc.offerAnnotation(t, finding, o.Client.String(), trafficTo(use.Host, use.Port, o.UsesOf(use.Port)))
 		}
 	}
 }

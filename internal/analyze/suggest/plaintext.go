@@ -7,7 +7,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
-	"github.com/mesh-audit/mesh-audit/internal/shared/ignore"
 )
 
 // findPlaintext reports new plaintext from an unknown client. Passthrough traffic looks like that to a server in PERMISSIVE mode.
@@ -74,7 +73,7 @@ func (s *signFinder) findDeniedClients(host string, age time.Duration, omitting 
 	for _, t := range omitting {
 		for _, c := range t.clients {
 			observed, _ := s.usableLogs(c, s.passthrough[c])
-			_, isAcknowledged := t.acknowledgment(c, ignore.Unknown, 0)
+			_, isAcknowledged := t.acknowledgment(c, s.currentUnknown())
 			i := slices.IndexFunc(observed, func(o dependency.Observation) bool {
 				return isUnnamedSeries(o) && sentDays(&o)&lastDay != 0
 			})
@@ -93,7 +92,7 @@ func (s *signFinder) findDeniedClients(host string, age time.Duration, omitting 
 		newSenders = others
 	}
 	for _, one := range newSenders {
-		s.addUnnamed(one.target, one.client, UnnamedTraffic{DeniedBy: host}, ignore.Unknown, 0)
+		s.addUnnamed(one.target, one.client, UnnamedTraffic{DeniedBy: host}, s.currentUnknown())
 	}
 	return len(newSenders) > 0
 }

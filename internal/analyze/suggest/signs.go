@@ -13,7 +13,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
-	"github.com/mesh-audit/mesh-audit/internal/shared/ignore"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -146,7 +145,7 @@ func (dc *dailyCheck) findSigns() {
 				unreadable = append(unreadable, c.id())
 				reason = UsualPassthrough
 			}
-			_, ignoresUnknown := t.acknowledgment(c, ignore.Unknown, 0)
+			_, ignoresUnknown := t.acknowledgment(c, finder.currentUnknown())
 			isReported := c.coverage.Status <= traffic.Observed && !c.isStale()
 			hasData = hasData || isLogged || isReported
 			switch {
@@ -235,7 +234,7 @@ func (s *signFinder) checkPassthrough(t *target, c *client, observed []dependenc
 		o := &observed[i]
 		if o.Host != unknownHost {
 			if s.mightBeOmittedService(c, o) {
-				s.addUnnamed(t, c, UnnamedTraffic{Address: withPort(o.Host, o.Port)}, o.Host, o.Port)
+				s.addUnnamed(t, c, UnnamedTraffic{Address: withPort(o.Host, o.Port)}, sentTraffic{o.Host, o.Port, o.End, o.Quiet})
 			}
 			if o.BlackHole && len(o.Records) == 0 && c.beganRecently(o.Age) {
 				s.addNote(TrafficNote{Namespace: c.namespace, Client: c.id(), Blocked: o.Host})
@@ -264,7 +263,7 @@ func (s *signFinder) checkPassthrough(t *target, c *client, observed []dependenc
 				reason = UsualPassthrough
 			}
 		case suspicious, failing:
-			s.addUnnamed(t, c, UnnamedTraffic{Unanswered: state == failing}, ignore.Unknown, 0)
+			s.addUnnamed(t, c, UnnamedTraffic{Unanswered: state == failing}, s.currentUnknown())
 		}
 	}
 	return reason
@@ -302,10 +301,10 @@ func (dc *dailyCheck) mightBeOmittedService(c *client, o *dependency.Observation
 }
 
 // addUnnamed reports traffic to an address, or to ignore.Unknown, unless the Sidecar acknowledges it.
-func (dc *dailyCheck) addUnnamed(t *target, c *client, u UnnamedTraffic, destination string, port int) {
+func (dc *dailyCheck) addUnnamed(t *target, c *client, u UnnamedTraffic, sent sentTraffic) {
 	u.Finding = dc.findingOf(t, c.id())
-	if entry, found := t.acknowledgment(c, destination, port); found {
-		dc.addAcknowledged(AcknowledgedTraffic{u.Finding, withPort(destination, port), entry.Reason})
+	if entry, found := t.acknowledgment(c, sent); found {
+		dc.addAcknowledged(AcknowledgedTraffic{u.Finding, withPort(sent.destination, sent.port), entry.Reason})
 		return
 	}
 	u.Selector = labels.Set(c.selector).String()
@@ -316,7 +315,7 @@ func (dc *dailyCheck) addUnnamed(t *target, c *client, u UnnamedTraffic, destina
 		return
 	}
 	dc.report.Signs.Unnamed = append(dc.report.Signs.Unnamed, u)
-	dc.offerAnnotation(t, u.Finding, c.id(), destination, port)
+	dc.offerAnnotation(t, u.Finding, c.id(), sent)
 	if dc.CheckOnly {
 		dc.block(UnnamedHostGap, u.Sidecar, u.String()+". Its Sidecar might omit a host that it needs.")
 	} else {

@@ -41,7 +41,7 @@ func CheckText(p *textui.Printer, r *suggest.Report, command Commands, all bool)
 	if len(signs.Plaintext) > 0 {
 		printPlaintextStep(p, command)
 	}
-	printSome(p, signs.Annotations, names, func(a suggest.Annotation) { printAnnotation(p, a) })
+	printSome(p, signs.Annotations, len(signs.Annotations), func(a suggest.Annotation) { printAnnotation(p, a) })
 	printAcknowledged(p, signs.Acknowledged, rows)
 	printOmittedHostNotes(p, signs.Notes, rows)
 	printTrafficNotes(p, signs.Notes, names)
@@ -248,7 +248,7 @@ func settingsFor(settings []suggest.LogSetting, unnamed []suggest.UnnamedTraffic
 
 func logSettingText(s suggest.LogSetting) string {
 	const reason = "Access logs are off, and metrics cannot name most omitted hosts. To log only passthrough and black hole traffic, "
-	step := "apply this resource"
+	step := "deploy this resource"
 	if s.Update {
 		step = "add this to " + refText(s.Object)
 	}
@@ -265,5 +265,8 @@ func printLogSettings(p *textui.Printer, settings []suggest.LogSetting, most int
 	}
 	if len(settings) > most {
 		p.Text("For " + textui.Count(len(settings)-most, "more namespace", "more namespaces") + ", see accessLogs in the output of -o json.")
+	}
+	if len(settings) > 0 {
+		p.Text("If you roll back the Sidecars, remove this setting first. Without them, it adds more.")
 	}
 }

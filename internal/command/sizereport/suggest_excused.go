@@ -13,12 +13,16 @@ func printAnnotation(p *textui.Printer, a suggest.Annotation) {
 	if a.Replaces {
 		action = "use this line in place of the annotation on "
 	}
-	text := "If this traffic of " + a.Client + " is expected, such as a TCP health check, syslog or a port scan, " +
-		action + refText(a.Sidecar) + ", with your own reason"
+	text := "If this traffic of " + textui.Examples(a.Clients, fewNames) +
+		" is expected, such as a TCP health check, syslog or a port scan, " + action + refText(a.Sidecar) + ", with your own reason."
+	if len(a.Clients) > 1 {
+		text += " Remove the entries for any traffic that must work."
+	}
+	if a.Ended {
+		text += ` An entry with "until" is for traffic that has ended, and does not cover later days.`
+	}
 	if a.Unknown {
-		text += `. The entry for "unknown" ` + silencesOutages
-	} else {
-		text += ":"
+		text += ` The entry for "unknown" ` + silencesOutages
 	}
 	printStep(p, textui.Note{Text: text, Code: a.Line})
 	p.Blank()

@@ -175,6 +175,9 @@ func nextSteps(r *suggest.Report, c Commands) []textui.Note {
 	steps := []textui.Note{{Text: text, Code: strings.Join(write, "\n")}}
 	if !c.Demo {
 		steps = append(steps, deploy)
+		if len(r.AccessLogs) > 0 && !c.Canary {
+			steps = append(steps, textui.Note{Text: "Deploy the Telemetry setting that --update prints. In a rollback, remove it first."})
+		}
 		last := textui.Note{Text: "Run suggest --check daily, and add the alerts (see docs/after-rollout.md)."}
 		if c.Scope != "" {
 			last.Text += " To confirm the saving:"

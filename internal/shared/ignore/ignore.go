@@ -7,13 +7,14 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // Unknown is the destination of the traffic that neither metrics nor logs name.
 const Unknown = "unknown"
 
 // TrafficForm describes a traffic entry in messages.
-const TrafficForm = "MA3008 NAMESPACE/WORKLOAD to DESTINATION: REASON"
+const TrafficForm = "MA3008 NAMESPACE/WORKLOAD to DESTINATION [until YYYY-MM-DD]: REASON"
 
 // Entry either suppresses rules on the annotated object, or acknowledges one client's traffic to a host that a Sidecar omits.
 type Entry struct {
@@ -21,6 +22,8 @@ type Entry struct {
 	Rules []string
 	// Client is "namespace/workload". Destination is a host or IP address with an optional port, or Unknown.
 	Client, Destination, Reason string
+	// Until is the last day, in UTC, whose traffic the entry covers. It is zero for an entry without an end.
+	Until time.Time
 	// Invalid is true for text that begins like a traffic entry, but does not have the TrafficForm.
 	Invalid bool
 }
@@ -32,7 +35,8 @@ var (
 	// trafficStart does not match a reason that only mentions the rule.
 	trafficStart = regexp.MustCompile(`(?:^|[;,\n])\s*(` + trafficRule + `)(?:[^\s:;]*/|(?:[^\s:;]+[ \t]+)?to[ \t])`)
 	trafficEnd   = regexp.MustCompile(`[;\n]|,\s*MA\d|$`)
-	trafficEntry = regexp.MustCompile(`^` + trafficRule + `([\w.-]+/[\w.-]+)[ \t]+to[ \t]+((?:\*\.)?[\w.:\[\]-]+)[ \t]*:[ \t]+(\S.*)$`)
+	trafficEntry = regexp.MustCompile(`^` + trafficRule + `([\w.-]+/[\w.-]+)[ \t]+to[ \t]+((?:\*\.)?[\w.:\[\]-]+)` +
+		`(?:[ \t]+until[ \t]+([\d-]+))?[ \t]*:[ \t]+(\S.*)$`)
 )
 
 // Parse returns the entries in their order. It skips other text, including a rule without a reason.
@@ -66,17 +70,26 @@ func parseTraffic(text string) Entry {
 	if match == nil {
 		return Entry{Invalid: true}
 	}
-	return Entry{Client: match[1], Destination: strings.ToLower(match[2]), Reason: match[3]}
+	until, err := time.Parse(time.DateOnly, match[3])
+	if match[3] != "" && (err != nil || until.IsZero()) {
+		return Entry{Invalid: true}
+	}
+	return Entry{Client: match[1], Destination: strings.ToLower(match[2]), Until: until, Reason: match[4]}
 }
 
 // Find returns the entry for a client's traffic to a host, or to Unknown. The port is 0 if the data does not show it.
-func Find(annotation, client, host string, port int) (Entry, bool) {
+// end is the time at which the traffic was last sent, at the latest. It is zero if that is unknown.
+func Find(annotation, client, host string, port int, end time.Time) (Entry, bool) {
 	for _, e := range Parse(annotation) {
-		if e.Client == client && e.matches(host, port) {
+		if e.Client == client && e.matches(host, port) && e.lastsUntil(end) {
 			return e, true
 		}
 	}
 	return Entry{}, false
+}
+
+func (e Entry) lastsUntil(end time.Time) bool {
+	return e.Until.IsZero() || !end.IsZero() && !end.After(e.Until.AddDate(0, 0, 1))
 }
 
 // matches also accepts NAME.NAMESPACE and NAME.NAMESPACE.svc for a Service.
@@ -98,7 +111,11 @@ func Append(annotation string, entries ...Entry) string {
 		parts = append(parts, existing)
 	}
 	for _, e := range entries {
-		parts = append(parts, fmt.Sprintf("MA3008 %s to %s: %s", e.Client, e.Destination, e.Reason))
+		period := ""
+		if !e.Until.IsZero() {
+			period = " until " + e.Until.Format(time.DateOnly)
+		}
+		parts = append(parts, fmt.Sprintf("MA3008 %s to %s%s: %s", e.Client, e.Destination, period, e.Reason))
 	}
 	return strings.Join(parts, "; ")
 }

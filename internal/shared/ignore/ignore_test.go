@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+	"time"
 )
 
 func TestParse(t *testing.T) {
@@ -20,6 +21,8 @@ func TestParse(t *testing.T) {
 		"MA3008 shop/web to [fd00::1]:514: syslog, see: wiki": {{Client: "shop/web", Destination: "[fd00::1]:514", Reason: "syslog, see: wiki"}},
 		"MA3008 shop/web to 10.0.0.1:514":                     {{Invalid: true}},
 		"MA3008 shop/web to unknown:\nMA1003: a":              {{Invalid: true}, rule},
+		"MA3008 shop/web to db.data until 2026-02-30: a":      {{Invalid: true}},
+		"MA3008 shop/web to db.data until May: a":             {{Invalid: true}},
 		"MA3008 shop/web: probe":                              {{Invalid: true}},
 		"MA3008 web to db.data: probe":                        {{Invalid: true}},
 		"MA3008 to db.data: probe":                            {{Invalid: true}},
@@ -47,15 +50,30 @@ func TestFind(t *testing.T) {
 		{"shop/scan", Unknown, 0, "c"},
 		{"shop/scan", "db.data.svc.cluster.local", 0, ""},
 	} {
-		if e, found := Find(annotation, c.client, c.host, c.port); e.Reason != c.want || found != (c.want != "") {
+		if e, found := Find(annotation, c.client, c.host, c.port, time.Time{}); e.Reason != c.want || found != (c.want != "") {
 			t.Errorf("%+v: got %+v", c, e)
 		}
+	}
+}
+
+func TestEntryWithAnEnd(t *testing.T) {
+	const annotation = "MA3008 shop/web to db.data:5432 until 2026-03-01: rolled back"
+	midnight := time.Date(2026, 3, 2, 0, 0, 0, 0, time.UTC)
+	for end, want := range map[time.Time]bool{midnight.AddDate(0, 0, -9): true, midnight: true, midnight.Add(time.Second): false, {}: false} {
+		_, found := Find(annotation, "shop/web", "db.data", 5432, end)
+		if found != want {
+			t.Errorf("traffic until %s: got %t", end, found)
+		}
+	}
+	if got := Append("", Parse(annotation)...); got != annotation {
+		t.Errorf("a copy of the entry is %q", got)
 	}
 }
 
 // FuzzAppend checks that the printed line works after any annotation, and keeps its traffic entries.
 func FuzzAppend(f *testing.F) {
 	f.Add("MA1003: a; MA3008 shop/web to db.data: probe")
+	f.Add("MA3008 shop/web to db.data until 2026-03-01: rolled back")
 	f.Fuzz(func(t *testing.T, annotation string) {
 		added := Entry{Client: "a/b", Destination: Unknown, Reason: "c"}
 		traffic := func(text string) []Entry {
