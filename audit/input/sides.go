@@ -375,12 +375,15 @@ func (c *comparison) laidOn(ctx context.Context) (base, head *Mesh, err error) {
 		return nil, nil, err
 	}
 	if c.Base == "" {
+		forHead.Delete = append(forHead.Delete, prunedSince(rest, c.headRead.files)...)
 		head = c.lay(on, c.headRead, forHead)
 		on.Snapshot = withUnlisted(on.Snapshot, head.Snapshot)
 		return on, head, nil
 	}
 	forHead.Revisions = overlay.CompareRevisions(c.baseRead.files, c.headRead.files, forHead.Overrides)
-	base = c.lay(on, c.baseRead, overlay.Options{Overrides: c.forBase.On(rest.overrides()), Revisions: forHead.Revisions})
+	pruned := prunedSince(rest, c.baseRead.files)
+	forHead.Delete = append(forHead.Delete, pruned...)
+	base = c.lay(on, c.baseRead, overlay.Options{Overrides: c.forBase.On(rest.overrides()), Revisions: forHead.Revisions, Delete: pruned})
 	return base, c.lay(on, c.headRead, forHead), nil
 }
 

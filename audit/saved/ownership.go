@@ -11,6 +11,12 @@ func (c *coder) managedBy(v **result.Ref) {
 	}
 }
 
+func (c *coder) prunable(v *bool) {
+	if c.format >= 16 {
+		c.row(v)
+	}
+}
+
 func (c *coder) provenance(v **snapshot.Provenance) {
 	if c.format >= 15 {
 		optional(c, v, func(c *coder, p *snapshot.Provenance) { c.row(&p.Manifest, &p.Related) })

@@ -193,6 +193,7 @@ func (c *coder) row(fields ...any) {
 			providerAnnotations(c, v)
 			c.managedBy(&v.ManagedBy)
 			c.provenance(&v.Provenance)
+			c.prunable(&v.Prunable)
 		case message:
 			c.kubernetes(v)
 		default:

@@ -98,6 +98,7 @@ func (b *Builder) metaOf(kind string, m *metav1.ObjectMeta, src result.Source) M
 	if meta.ManagedBy == nil {
 		meta.ManagedBy = reconciler.FromMetadata(kind, m)
 	}
+	meta.Prunable = reconciler.AllowsPruning(meta.ManagedBy, m)
 	if kind == "Service" || kind == "Ingress" {
 		meta.ProviderAnnotations = edge.Digests(m.Annotations)
 	}

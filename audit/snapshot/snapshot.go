@@ -35,6 +35,8 @@ type Meta struct {
 	// ManagedBy is the Argo CD Application, Flux Kustomization, Flux HelmRelease or Helm release (kind Release) that deploys the
 	// object. It is nil if none is known, and in a snapshot of format 13 or less.
 	ManagedBy *result.Ref `json:"-"`
+	// Prunable is true if the object has ManagedBy, and does not opt out of pruning. It is false in a snapshot of format 15 or less.
+	Prunable bool `json:"-"`
 	// Provenance is nil unless mesh-audit generated the object from a manifest.
 	Provenance *Provenance `json:"-"`
 	// ProviderAnnotations are the load balancer and ingress controller annotations of a Service or Ingress that Annotations omits.

@@ -172,6 +172,7 @@ type Summary struct {
 	specDigests    *sync.Map                   // by a controller's text
 	served         map[string]bool
 	sync           *syncState
+	deployedSets   []deployedSet
 	output         []byte // of Settings.Generator
 	hasUndefined   bool
 	deployed       map[source.ID]bool
@@ -353,6 +354,7 @@ func (r *run) collect(roots []*entry, steps []*step) {
 		}
 		summary.Removed, summary.Patched = append(summary.Removed, s.removed...), append(summary.Patched, s.edits...)
 		s.docs = append(s.docs, s.leftovers...)
+		s.recordDeployedSet(summary)
 		managedBy := s.managedBy()
 		for i := range s.docs {
 			s.docs[i].Deployer = s.deployer()
