@@ -20,9 +20,9 @@ func isTooLong(query string) bool { return len(url.QueryEscape(query)) > maxQuer
 func (s *subject) queries(selector Selector, period time.Duration) (queries []string) {
 	for _, part := range selector.divide(func(part Selector) bool { return s.fits(part, period) }) {
 		for terms := s.terms(part, period); len(terms) > 0; {
-			count := len(terms)
-			for count > 1 && isTooLong(s.union(terms[:count]...)) {
-				count--
+			count := 1
+			for count < len(terms) && !isTooLong(s.union(terms[:count+1]...)) {
+				count++
 			}
 			queries = append(queries, s.union(terms[:count]...))
 			terms = terms[count:]

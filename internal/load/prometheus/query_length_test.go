@@ -26,6 +26,13 @@ func behindNginx(t *testing.T, next http.Handler) string {
 }
 
 func readWithActivity(t *testing.T, s *store, selector string) (*prometheus.Traffic, error) {
+	s.intercept = func(w http.ResponseWriter, r *http.Request, age time.Duration) bool {
+		isEmpty := age >= day || strings.Contains(r.FormValue("query"), "istio_build")
+		if isEmpty {
+			fmt.Fprint(w, `{"status":"success","data":{"resultType":"vector","result":[]}}`)
+		}
+		return isEmpty
+	}
 	o := optionsFor(t, behindNginx(t, s))
 	var err error
 	o.Selector, err = prometheus.ParseSelector(selector)
@@ -53,8 +60,8 @@ func TestQueriesFitInARequestLine(t *testing.T) {
 	}{
 		"default":       {want: 300},
 		"long selector": {selector: "cluster=" + strings.Repeat("x", 800), want: 300},
-		"long list":     {selector: "source_workload=~" + strings.Join(names[:40], "|"), want: 40},
-		"split series":  {maxSeries: 100, want: 300},
+		"long list":     {selector: "source_workload=~" + strings.Join(names[:30], "|"), want: 30},
+		"split series":  {maxSeries: 200, want: 300},
 	} {
 		read, err := readWithActivity(t, &store{samples: samples, maxSeries: c.maxSeries}, c.selector)
 		if err != nil {

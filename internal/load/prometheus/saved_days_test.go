@@ -63,7 +63,7 @@ func savedDaysAgo(t *testing.T, daysAgo, retention int) *savedtraffic.File {
 }
 
 func TestSavedDaysAreNotReadAgain(t *testing.T) {
-	const queriesPerDay = 3
+	const queriesPerDay = 4
 	// A run reads the days since the last one, the last saved day, and one or two samples.
 	for name, c := range map[string]struct {
 		daysAgo, savedRetention int

@@ -44,13 +44,15 @@ var (
 )
 
 func (s *store) matching(query string, start, end time.Time) (workloads []string) {
-	first, _, _ := strings.Cut(query, "}[") // every selector of a query has the same workload matchers
+	first := queryPeriod.Split(query, 2)[0] // every selector of a query has the same workload matchers
 	matchers := workloadMatcher.FindAllStringSubmatch(first, -1)
+	patterns := map[string]*regexp.Regexp{}
+	for _, m := range matchers {
+		pattern, _ := strconv.Unquote(m[2])
+		patterns[m[2]] = regexp.MustCompile("^(?:" + pattern + ")$")
+	}
 	for workload, samples := range s.samples {
-		excludes := func(m []string) bool {
-			pattern, _ := strconv.Unquote(m[2])
-			return regexp.MustCompile("^(?:"+pattern+")$").MatchString(workload) != (m[1] == "=")
-		}
+		excludes := func(m []string) bool { return patterns[m[2]].MatchString(workload) != (m[1] == "=") }
 		inPeriod := func(at time.Time) bool { return at.After(start) && !at.After(end) }
 		if slices.ContainsFunc(samples, inPeriod) && !slices.ContainsFunc(matchers, excludes) {
 			workloads = append(workloads, workload)
