@@ -46,7 +46,7 @@ func (c *CallChange) Rerouted() bool {
 // Admitted tells whether policies refused the call, and do no longer.
 func (c *CallChange) Admitted() bool {
 	return c.LostProtection != "" ||
-		c.Fate == CallWorks && (c.Before.Status == 401 || c.Before.Status == 403 || c.Before.Reason == DeniedByPolicy)
+		c.Fate == CallWorks && !c.GainedMutualTLS && (c.Before.Status == 401 || c.Before.Status == 403 || c.Before.Reason == DeniedByPolicy)
 }
 
 // CallChange is a request whose outcome differs between base and head.
@@ -72,6 +72,8 @@ type CallChange struct {
 	Why []Cause `json:"why,omitempty"`
 	// LostProtection describes a security check that applied to the request before the change and no longer does.
 	LostProtection string `json:"lostProtection,omitempty"`
+	// True if ztunnel rejected the client's plaintext, and the client now uses mutual TLS. That does not count as admitted.
+	GainedMutualTLS bool `json:"gainedMutualTLS,omitempty"`
 	// SecondFault is the reason why the request would still fail if the reported failure were repaired.
 	SecondFault OutcomeReason `json:"secondFault,omitempty"`
 	// True if the outcome changes only when all resources listed in "causes" are applied together.

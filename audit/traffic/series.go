@@ -69,16 +69,23 @@ func (c *Coverage) addSeries(r *Record, seen *sighting) {
 	reporter, workload := c.reporterOf(r, seen, client)
 	isHTTP := seen.protocol != tcpProtocol || file.isGraph
 	isTCP := seen.protocol == tcpProtocol || file.isGraph || seen.protocol == unknownProtocol && !seen.byOther && c.impliesTCP(r)
-	if reporter == ztunnelReporter { // otherwise, the series is from a sidecar that the workload had before
-		observed = observed.without(c.formerSidecars[workload].in(seen.cluster))
+	if reporter == ztunnelReporter {
+		withSidecar := c.formerSidecars[workload].in(seen.cluster)
+		if seen.protocol == httpProtocol && !file.isGraph { // ztunnel reports no requests
+			withSidecar = observed
+		}
+		// On the days before its move, the workload shows which series the store keeps of sidecars.
+		bySidecar := observed.without(observed.without(withSidecar))
+		for _, k := range kindsOf(isHTTP, isTCP, bySidecar) {
+			k.Inbound = isInbound
+			addPresence(c.series.kinds, seriesKind{metricsFormat, sidecarReporter, k}, seen.cluster, bySidecar)
+		}
+		observed = observed.without(withSidecar)
 		isTCP = seen.protocol != httpProtocol || file.isGraph
 		isHTTP = false
 	}
 	isSidecar := c.proxies[client] != nil && c.proxies[client].Kind == mesh.SidecarProxy
-	for _, k := range []Kind{{}, {TCP: true}} {
-		if k.TCP && !isTCP || !k.TCP && !isHTTP || observed.isEmpty() {
-			continue
-		}
+	for _, k := range kindsOf(isHTTP, isTCP, observed) {
 		c.series.namedByServers[k] = c.series.namedByServers[k] || isSidecar && isInbound
 		k.Inbound = isInbound
 		addPresence(c.series.kinds, seriesKind{metricsFormat, reporter, k}, seen.cluster, observed)
@@ -89,6 +96,17 @@ func (c *Coverage) addSeries(r *Record, seen *sighting) {
 	case isSidecar && seen.security != plaintext: // plaintext might not have passed the sidecar
 		addPresence(c.series.fromServers, client, seen.cluster, observed)
 	}
+}
+
+// kindsOf returns the outbound kinds that a series shows for some period.
+func kindsOf(isHTTP, isTCP bool, observed presence) (kinds []Kind) {
+	if isHTTP && !observed.isEmpty() {
+		kinds = append(kinds, Kind{})
+	}
+	if isTCP && !observed.isEmpty() {
+		kinds = append(kinds, Kind{TCP: true})
+	}
+	return kinds
 }
 
 // reporterOf returns the type of proxy that reported a series, and its workload if the mesh has it.

@@ -54,6 +54,7 @@ type findingKey struct {
 	secondFault          result.OutcomeReason
 	ambient              bool // of the clients
 	observedRequest      bool
+	gainedMutualTLS      bool
 	isUnknown            bool // whether the clients send the request
 }
 
@@ -91,7 +92,7 @@ func (c *collector) add(v *verdict) {
 	client, distance := c.nearest(v)
 	example := result.CallChange{
 		Fate: v.category, From: describeClient(cmp.Or(v.replacement, client)), Call: describeRequest(&v.Difference),
-		LostProtection: v.lostProtection, SecondFault: v.secondFault,
+		LostProtection: v.lostProtection, SecondFault: v.secondFault, GainedMutualTLS: v.gainsMutualTLS(),
 		Before: reportedOutcome(v.before, &v.Before), After: reportedOutcome(v.after, &v.After),
 		Causes: v.blamed.Causes, Together: v.blamed.Together, Suspects: v.blamed.suspects,
 	}
@@ -103,7 +104,7 @@ func (c *collector) add(v *verdict) {
 		subject:  subject{hostOf(&v.Difference), call.Port, causesKey(&example)},
 		category: v.category, clientKind: example.From.Kind, protocol: call.Protocol,
 		before: example.Before.Text, after: example.After.Text, lostProtection: v.lostProtection, ambient: example.From.Ambient,
-		secondFault:     v.secondFault,
+		secondFault: v.secondFault, gainedMutualTLS: example.GainedMutualTLS,
 		observedRequest: v.observedRequest, isUnknown: v.missing.Reason != "",
 	}
 	if call.Host == traffic.Unregistered && !v.Request.Source.External { // one finding for all unknown hosts
