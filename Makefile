@@ -65,7 +65,7 @@ lint-modules: ## Lint new code in the conformance and e2e modules
 	  (cd $$module && $$linter run --enable $(STRICT) --new-from-rev $(RELEASE)) || exit 1; done
 
 # Each release keeps the Go API of the previous one, so the latest release covers them all.
-API_RELEASE := e4f14a14
+API_RELEASE := f6c5c973
 
 bin/api/%.zip:
 	mkdir -p bin/api && apidiff=$$($(TOOL) -n apidiff) && source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && \

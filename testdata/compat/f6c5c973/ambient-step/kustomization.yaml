@@ -1,0 +1,7 @@
+resources:
+- ../base
+- shop-sidecars.yaml
+- stock-sidecars.yaml
+- ledger-sidecars.yaml
+- billing-sidecars.yaml
+- billing-ambient.yaml

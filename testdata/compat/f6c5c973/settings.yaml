@@ -1,0 +1,14 @@
+# yaml-language-server: $schema=https://github.com/mesh-audit/mesh-audit/raw/main/docs/settings.schema.json
+# Settings for kubectl mesh-audit: https://github.com/mesh-audit/mesh-audit/blob/main/docs/configuration.md
+fail-on: [lost, unreachable]
+accepted: .mesh-audit/accepted
+default-environment: prod
+environments:
+  prod:
+    filename:
+      - clusters/prod
+    recursive: true
+  staging:
+    filename:
+      - clusters/staging
+    recursive: true
