@@ -77,7 +77,7 @@ func newAccessCommand(g *global) *cobra.Command {
 		},
 		ValidArgsFunction: completeHosts(g, &f.input),
 	}
-	f.input.add(cmd, true)
+	f.input.add(g, cmd, true)
 	f.input.addOn(cmd)
 	addOutputFlag(cmd, &f.output, "json", "yaml", "markdown", "html")
 	flags := cmd.Flags()

@@ -68,7 +68,6 @@ type capacityFlags struct {
 	input  inputFlags
 	output string
 	whatIf string
-	on     string
 	all    bool
 	failOn string
 
@@ -99,12 +98,13 @@ func newCapacityCommand(g *global) *cobra.Command {
 			return f.run(cmd.Context(), g, whatIf)
 		},
 	}
-	f.input.add(cmd, true)
+	f.input.add(g, cmd, true)
 	flags := cmd.Flags()
 	addOutputFlag(cmd, &f.output, "json", "yaml", "markdown")
 	flags.StringVar(&f.whatIf, "what-if", "",
 		"Hypothetical load or istiod settings to evaluate, such as connections=x3,replicas=10 (see above)")
-	flags.StringVar(&f.on, "on", "", "Analyze the -f and -k manifests as if they were applied to this mesh: a snapshot file, a directory, "+
+	f.input.acceptsOnAlone = true
+	flags.StringVar(&f.input.on, "on", "", "Analyze the -f and -k manifests as if they were applied to this mesh: a snapshot file, a directory, "+
 		"or \"live\" for the cluster")
 	flags.StringSliceVar(&f.metrics, "metrics", nil, "Files with metrics scraped from istiod's port 15014, one file per istiod pod")
 	f.server.add(cmd, "istiod's connections and memory")
@@ -278,20 +278,12 @@ func (f *inputFlags) predict(ctx context.Context, g *global, q *capacity.Questio
 // meshes reads the mesh that is meant, and it with the files that are proposed; nil:
 // none are.
 func (f *capacityFlags) meshes(ctx context.Context, g *global) (in, proposal *input.Mesh, err error) {
-	if f.on == "" || !f.input.Files() {
-		if f.on != "" && f.on != "live" {
-			f.input.Filenames = []string{f.on}
-		}
-		if in, err = f.input.mesh(ctx, g); err == nil {
-			g.warnOfRemoteProfile(in)
-		}
-		return in, nil, err
+	base, head, err := f.input.meshes(ctx, g)
+	if err != nil || base != nil {
+		return base, head, err
 	}
-	f.input.bind(g)
-	f.input.Idle = input.IdleNone
-	sides := &input.Sides{Options: *f.input.Options, On: f.on}
-	in, proposal, err = sides.Read(ctx)
-	return in, proposal, inputError(err)
+	g.warnOfRemoteProfile(head)
+	return head, nil, nil
 }
 
 // estimate audits the mesh as it is, with the proposal, and with each change that suggest proposes.

@@ -55,7 +55,7 @@ func newAlertsCommand(g *global) *cobra.Command {
 			return printAlerts(cmd.Context(), g, f, output, calibration, labels)
 		},
 	}
-	f.add(cmd, true)
+	f.add(g, cmd, true)
 	f.addOn(cmd)
 	addOutputFlag(cmd, &output, "yaml", "json")
 	calibration.add(cmd)

@@ -61,7 +61,7 @@ func newFairnessCommand(g *global) *cobra.Command {
 			return f.run(cmd.Context(), g)
 		},
 	}
-	f.input.add(cmd, true)
+	f.input.add(g, cmd, true)
 	f.input.addOn(cmd)
 	flags := cmd.Flags()
 	addOutputFlag(cmd, &f.output, "json", "yaml")

@@ -61,7 +61,7 @@ func newFitCommand(g *global) *cobra.Command {
 			return f.run(cmd.Context(), g)
 		},
 	}
-	f.input.add(cmd, true)
+	f.input.add(g, cmd, true)
 	f.input.addOn(cmd)
 	f.series.add(g, cmd, append(slices.Clone(history.Names), history.Endpoints),
 		"Exported time series, as NAME=FILE (connections and memory are required)")

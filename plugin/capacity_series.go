@@ -100,10 +100,7 @@ func (f *capacityFlags) history(ctx context.Context, g *global) error {
 	}
 	settings := history.Settings{ConnectionAge: result.Figure{Value: 1800, From: result.Presumed,
 		Text: "the default of Istio's Helm chart; use --on live to read the actual value from the cluster"}}
-	if f.on != "" || f.input.Files() || f.input.Demo != "" {
-		if f.on != "" && f.on != "live" {
-			f.input.Filenames = []string{f.on}
-		}
+	if f.input.on != "" || f.input.Files() || f.input.Demo != "" {
 		c, _, err := f.input.capacity(ctx, g, capacity.Question{})
 		if err != nil {
 			return err

@@ -74,7 +74,7 @@ func newSimulateCommand(g *global) *cobra.Command {
 			return f.run(cmd.Context(), g, s)
 		},
 	}
-	f.input.add(cmd, true)
+	f.input.add(g, cmd, true)
 	f.input.addOn(cmd)
 	flags := cmd.Flags()
 	addOutputFlag(cmd, &f.output, "json", "yaml", "html")

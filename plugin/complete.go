@@ -58,7 +58,7 @@ func newCompleteCommand(g *global) *cobra.Command {
 			return exitFor(gate.Mesh(false, read.Diagnostics, read.Gaps))
 		},
 	}
-	f.add(cmd, false)
+	f.add(g, cmd, false)
 	addOutputFlag(cmd, new(string), "yaml")
 	acceptAllFlag(cmd)
 	return cmd

@@ -11,10 +11,8 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/command/livereport"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 // connectionFlags select the cluster and the user. Suggested commands repeat them. None of them holds a token or password.
@@ -104,27 +102,5 @@ func (g *global) noteUnreadConfigMaps(snap *snapshot.Snapshot) {
 	if snap != nil && !g.quiet && livecluster.HasUnreadConfigMaps(snap) {
 		g.once("note: the cluster's ConfigMaps were not read, so hosts that only they name are unknown. " +
 			"To print the optional role, run: " + g.withConnection("kubectl mesh-audit rbac"))
-	}
-}
-
-// announce starts the output with what was read of a cluster. For a snapshot file, contextName is empty.
-// If standard output is for programs, it writes only what needs attention, to standard error.
-func (g *global) announce(contextName string, snap *snapshot.Snapshot) {
-	var text strings.Builder
-	cmd := g.command
-	out, p := g.streams.ErrOut, textui.New(&text, 0, false)
-	if printsText(cmd) {
-		out, p = g.streams.Out, textui.New(&text, g.width(), g.colored())
-	} else if g.quiet {
-		return
-	}
-	if contextName != "" && (printsText(cmd) || cmd.Name() == "snapshot" || livecluster.LacksIstio(snap)) {
-		livereport.Context(p, contextName, snap)
-	}
-	livereport.Omissions(p, snap, g.withConnection("kubectl mesh-audit rbac"))
-	g.incomplete = g.incomplete || p.IsIncomplete() && printsText(cmd)
-	if !g.told[text.String()] { // diff can read its input several times
-		g.told[text.String()] = true
-		fmt.Fprint(out, text.String())
 	}
 }

@@ -1,8 +1,6 @@
 package plugin
 
 import (
-	"path"
-	"slices"
 	"strings"
 	"time"
 
@@ -13,34 +11,15 @@ import (
 
 // describe names the input and the filters, for a report that is read without its command line.
 func (f *inputFlags) describe(g *global, args ...string) string {
-	sources := slices.Concat(f.Filenames, f.AllKustomizations())
-	for i, name := range sources {
-		if name == "-" {
-			sources[i] = "standard input"
-		} else if path.Clean(name) == "." {
-			sources[i] = "current directory"
-		}
+	text := "Input: " + strings.TrimSuffix(g.header.MeshText(), ".") + ". "
+	if g.sources.Cluster {
+		text += "The cluster was read at " + time.Now().UTC().Format("2006-01-02 15:04 MST") + ". "
 	}
-	if f.Rendering.Generator.Command != "" {
-		sources = append(sources, "the output of --render")
-	}
-	switch {
-	case f.Demo != "":
-		sources = append(sources, "demo mesh")
-	case f.on == "live", f.on == "" && len(sources) == 0:
-		sources = append(sources, describeCluster(g))
-	case f.on != "":
-		sources = append(sources, f.on)
-	}
-	return "Input: " + strings.Join(sources, ", ") + ". " + f.describeFilters(args...)
-}
-
-func describeCluster(g *global) string {
-	return "live cluster " + g.context + " at " + time.Now().UTC().Format("2006-01-02 15:04 MST")
+	return text + f.describeFilters(g, args...)
 }
 
 // describeFilters lists the arguments and flags that select a part of the report, the traffic files, the date and the version.
-func (f *inputFlags) describeFilters(args ...string) string {
+func (f *inputFlags) describeFilters(g *global, args ...string) string {
 	var sentences []string
 	for _, name := range []string{"namespace", "selector", "filter-namespace", "rule", "skip", "baseline", "type", "canary", "top"} {
 		if values := f.changedValues(name); values != "" {
@@ -54,10 +33,10 @@ func (f *inputFlags) describeFilters(args ...string) string {
 	if len(args) > 0 {
 		sentences = append(sentences, "Filter: "+shell.Join(args...)+".")
 	}
-	if files := f.changedValues("traffic"); files != "" {
+	if files := g.header.TrafficText(); files != "" {
 		sentences = append(sentences, "Traffic data: "+files+".")
 	}
-	if server := f.changedValues("prometheus"); server != "" {
+	if server := f.changedValues("prometheus"); server != "" && len(g.header.Traffic) == 0 {
 		sentences = append(sentences, "Prometheus: "+server+".")
 	}
 	sentences = append(sentences, "Generated on "+time.Now().UTC().Format(time.DateOnly)+" by mesh-audit "+version()+".")

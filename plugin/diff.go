@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -121,7 +122,7 @@ func (f *diffFlags) command(g *global) *cobra.Command {
 		Args:              cobra.MaximumNArgs(3),
 		RunE:              func(cmd *cobra.Command, args []string) error { return f.run(cmd, g, args) },
 	}
-	f.sides.add(cmd)
+	f.sides.add(g, cmd)
 	flags := cmd.Flags()
 	addOutputFlag(cmd, &f.output, "json", "yaml", "markdown", "sarif", "github", "html")
 	flags.StringVar(&f.reportDir, "report-dir", "", "Also write the Markdown, SARIF and HTML reports to this directory")
@@ -163,7 +164,7 @@ func (f *diffFlags) run(cmd *cobra.Command, g *global, args []string) error {
 	if err != nil {
 		return err
 	}
-	request, err := f.request(ctx, cmd, g)
+	request, err := f.request(ctx, g)
 	if err != nil {
 		return err
 	}
@@ -177,6 +178,7 @@ func (f *diffFlags) run(cmd *cobra.Command, g *global, args []string) error {
 	if err != nil {
 		return inputError(err)
 	}
+	g.printHeader(outcome.Sources()...)
 	if f.accept.reason != "" {
 		return writeAccepted(g, outcome)
 	}
@@ -194,8 +196,6 @@ func (f *diffFlags) validate() (err error) {
 		return usageError("--accept needs a reason for the change, such as --accept 'Retire the cart service'")
 	case given("accepted") && f.accept.dir == "":
 		return usageError("--accepted is empty: specify a directory, or omit the flag")
-	case given("environment") && f.sides.input.environment == "":
-		return usageError("--environment is empty")
 	}
 	_, err = xdsTypeOf(f.xdsType)
 	return cmp.Or(f.sides.validate(f.selector), err)
@@ -210,7 +210,7 @@ type diffDocument struct {
 
 // report prints one document for all environments, and returns the worst exit code.
 func (f *diffFlags) report(cmd *cobra.Command, g *global, args []string, outcome *verdict.Outcome) error {
-	all := &diffDocument{filters: f.sides.input.describeFilters(args...)}
+	all := &diffDocument{filters: f.sides.input.describeFilters(g, args...)}
 	for _, c := range outcome.Checks {
 		if c.Annotated != nil {
 			all.places = c.Annotated
@@ -220,6 +220,9 @@ func (f *diffFlags) report(cmd *cobra.Command, g *global, args []string, outcome
 	xdsType, _ := xdsTypeOf(f.xdsType) // checked by validate
 	all.Diff = outcome.Report(func(d *result.Diff) *result.Diff { return report.OnlyType(d, xdsType) })
 	all.Context = g.context
+	if f.traffic.ageWarning != "" {
+		all.Warnings = append(slices.Clip(all.Warnings), result.Warning{Text: f.traffic.ageWarning})
+	}
 	err := f.print(g, g.streams.Out, f.output, all)
 	if err == nil && f.reportDir != "" {
 		err = f.writeReportDir(g, all, outcome.Checks)

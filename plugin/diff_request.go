@@ -3,9 +3,6 @@ package plugin
 import (
 	"context"
 
-	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
-
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -16,22 +13,24 @@ import (
 )
 
 // request returns the flags that the settings of each environment complete.
-func (f *diffFlags) request(ctx context.Context, cmd *cobra.Command, g *global) (r settings.Request, err error) {
-	f.sides.input.bind(g)
-	r = settings.Request{
-		Values: settings.Values{
-			Sides: *f.sides.Sides, FailOn: f.failOn, AcceptedDir: f.accept.dir,
-			LintSkip: f.lint.skip, LintSeverity: f.lint.severities, LintBudget: f.lint.budget,
-		},
-		Typed: map[string]bool{}, File: g.settingsFile, NoFile: !g.usesSettings(cmd),
-		FromBase: f.sides.settingsFrom == "base", FromMergeBase: f.accept.reason != "",
-		Environment: f.sides.input.environment, NamesInput: namesInput(cmd), TrafficFiles: f.traffic.files,
+func (f *diffFlags) request(ctx context.Context, g *global) (settings.Request, error) {
+	r, err := f.sides.input.request(g)
+	if err != nil {
+		return r, err
 	}
-	cmd.Flags().Visit(func(flag *pflag.Flag) { r.Typed[flag.Name] = true })
+	f.sides.input.bind(g)
+	r.Values = settings.Values{
+		Sides: *f.sides.Sides, FailOn: f.failOn, AcceptedDir: f.accept.dir,
+		LintSkip: f.lint.skip, LintSeverity: f.lint.severities, LintBudget: f.lint.budget,
+	}
+	r.FromBase = f.sides.settingsFrom == "base"
+	r.FromMergeBase = f.accept.reason != ""
+	r.TrafficFiles = f.traffic.files
+	r.NoSavedTraffic = f.traffic.specified()
 	if f.output == "sarif" || f.output == "github" || f.reportDir != "" {
 		r.Sides.Places = input.NewPlaces(ctx)
 	}
-	r.Sides.Traffic, err = f.traffic.read(g)
+	r.Sides.Traffic, err = f.traffic.readFlags(g)
 	if err != nil {
 		return r, err
 	}

@@ -102,7 +102,7 @@ func newExplainCommand(g *global) *cobra.Command {
 			return o.run(cmd.Context(), g, args)
 		},
 	}
-	o.input.add(cmd, true)
+	o.input.add(g, cmd, true)
 	o.input.addOn(cmd)
 	flags := cmd.Flags()
 	flags.StringVarP(&o.method, "request", "X", "", "HTTP method (default: GET, or POST for gRPC)")

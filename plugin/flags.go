@@ -2,6 +2,7 @@ package plugin
 
 import (
 	"errors"
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -55,4 +56,30 @@ func alternatives(values []string) string {
 		return strings.Join(values, "")
 	}
 	return strings.Join(values[:last], ", ") + " or " + values[last]
+}
+
+// onlyOnce refuses a flag that takes one value and is given twice: the first
+// would be dropped without a word.
+func onlyOnce(flags *pflag.FlagSet) {
+	flags.VisitAll(func(f *pflag.Flag) {
+		switch f.Value.Type() {
+		case "string", "int", "int64", "float32", "duration":
+			f.Value = &single{Value: f.Value}
+		}
+	})
+}
+
+// single is the value of a flag that is given once.
+type single struct {
+	pflag.Value
+	set bool
+}
+
+// Set refuses the second value.
+func (s *single) Set(text string) error {
+	if s.set && text != s.String() {
+		return fmt.Errorf("the flag accepts only one value and is already set to %s", s.String())
+	}
+	s.set = true
+	return s.Value.Set(text)
 }

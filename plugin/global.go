@@ -16,14 +16,14 @@ import (
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
-	"github.com/mesh-audit/mesh-audit/audit/input"
-	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/command/header"
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
 // global is what all commands share.
 type global struct {
-	incomplete bool // announce has printed INCOMPLETE to standard output
+	incomplete bool // warnOfOmissions has printed INCOMPLETE to standard output
 
 	config  *genericclioptions.ConfigFlags
 	streams genericiooptions.IOStreams
@@ -32,12 +32,9 @@ type global struct {
 	color   string
 	// settingsFile is --settings; empty: that of the repository, none: none.
 	settingsFile string
-	releases     []render.DeclaredRelease // from the settings file
-	remotes      []input.Remote           // from the settings file
-	remoteStats  sync.Map                 // *result.APIStats by kubeconfig context
-	environments []string                 // names in the settings file, if none is selected
-	// manifestNamespace is the namespace setting. It applies to manifests, and selects no proxies.
-	manifestNamespace string
+	sources      settings.Sources // what the command reads; diff has its own for each environment
+	header       header.Header    // filled while the sources are read
+	remoteStats  sync.Map         // *result.APIStats by kubeconfig context
 	// withoutCluster is the advice for an unreadable cluster, if the default of using -f does not apply.
 	withoutCluster string
 	told           map[string]bool // diagnostics that are on the error output
@@ -56,7 +53,7 @@ func (g *global) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&g.color, "color", "auto", "When to use color: auto, always or never (auto respects NO_COLOR)")
 	flags.StringVar(&g.settingsFile, "settings", "", "Path of the settings file, or \"none\" to use no file (default: the nearest "+
 		settingsName+" in the repository)")
-	flags.BoolVarP(&g.verbose, "verbose", "v", false, "List every warning and every ignored file and resource. With --help, list all flags")
+	flags.BoolVarP(&g.verbose, "verbose", "v", false, "List the applied settings, all warnings and all ignored input. With --help, list all flags")
 }
 
 // namespace is the one given with -n; empty if none was.
@@ -67,6 +64,13 @@ func (g *global) notef(format string, args ...any) {
 	if !g.quiet {
 		g.progress.done()
 		fmt.Fprintln(g.streams.ErrOut, cleanLines(fmt.Sprintf(format, args...)))
+	}
+}
+
+// detailf prints a note only with -v.
+func (g *global) detailf(format string, args ...any) {
+	if g.verbose {
+		g.notef(format, args...)
 	}
 }
 

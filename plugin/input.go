@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/command/livereport"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/shared/gctuning"
@@ -28,26 +29,30 @@ type inputFlags struct {
 	*input.Options // set by add, unless they are part of something larger
 
 	loaded func(*load.Result) // also receives the manifests as they are read; may be nil
+	// describeNeeds adds what the command needs to the request for its sources. It can be nil.
+	describeNeeds func(*settings.Request)
 
-	cmd           *cobra.Command
-	flags         *pflag.FlagSet
-	on, base      string // the rest of the mesh, and the files that were there before; see addOn
-	live          bool   // the command may read a cluster
-	isOverlay     bool   // the manifests are applied to a mesh, so they can accompany --demo and --only-namespace
-	environment   string
-	onlyNamespace string
-	qps           float32
-	burst         int
-	chunkSize     int64
-	apiStats      bool
-	timeout       time.Duration
-	scaling       bool             // what scales istiod is wanted, too
-	asked         *result.APIStats // filled by reading a cluster, with its priority levels; nil: neither is wanted
+	cmd            *cobra.Command
+	flags          *pflag.FlagSet
+	on, base       string // the rest of the mesh, and the files that were there before; see addOn
+	live           bool   // the command may read a cluster
+	isOverlay      bool   // the manifests are applied to a mesh, so they can accompany --demo and --only-namespace
+	acceptsOnAlone bool   // without manifests, --on names the mesh to analyze
+	environment    string
+	onlyNamespace  string
+	qps            float32
+	burst          int
+	chunkSize      int64
+	apiStats       bool
+	timeout        time.Duration
+	scaling        bool             // what scales istiod is wanted, too
+	asked          *result.APIStats // filled by reading a cluster, with its priority levels; nil: neither is wanted
 }
 
 // add defines the flags; those of an audit and of the live cluster only if live:
 // completion of files uses none of them.
-func (f *inputFlags) add(cmd *cobra.Command, live bool) {
+func (f *inputFlags) add(g *global, cmd *cobra.Command, live bool) {
+	cmd.PreRunE = func(*cobra.Command, []string) error { return f.resolve(g) }
 	if f.Options == nil {
 		f.Options = &input.Options{}
 	}
@@ -101,7 +106,7 @@ func (f *inputFlags) addOn(cmd *cobra.Command) {
 
 func (f *inputFlags) validate() error {
 	switch {
-	case f.on != "" && !f.Files():
+	case f.on != "" && !f.Files() && !f.acceptsOnAlone:
 		return usageError("--on requires manifests to apply to the existing mesh: specify -f or -k")
 	case f.base != "" && f.on == "":
 		return usageError("--base requires --on: specify the mesh where the previous manifests are deployed, such as --on live")
@@ -163,10 +168,14 @@ func (f *inputFlags) meshes(ctx context.Context, g *global) (base, mesh *input.M
 	f.bind(g)
 	f.Idle = cmp.Or(f.Idle, input.IdleNone)
 	defer g.printRemoteStats(f.Remotes)
-	if f.on == "live" && f.base == "" {
+	isOverlay := f.on != "" && f.Files()
+	if !isOverlay && f.on != "" && f.on != settings.Live {
+		f.Filenames = []string{f.on}
+	}
+	if f.on == settings.Live && f.base == "" {
 		f.Namespace = cmp.Or(f.Namespace, g.applyNamespace())
 	}
-	if f.on != "" {
+	if isOverlay {
 		base, mesh, err = (&input.Sides{Options: *f.Options, On: f.on, Base: f.base}).Read(ctx)
 	} else {
 		f.showReading(g)
@@ -176,6 +185,7 @@ func (f *inputFlags) meshes(ctx context.Context, g *global) (base, mesh *input.M
 	if err != nil {
 		return nil, nil, inputError(err)
 	}
+	g.printHeader(g.sources)
 	if f.usesConfigMaps() {
 		g.noteUnreadConfigMaps(mesh.Snapshot)
 	}
@@ -196,10 +206,9 @@ func (f *inputFlags) showReading(g *global) {
 
 // bind connects the options with the process: its input, its messages, its cluster.
 func (f *inputFlags) bind(g *global) {
-	f.Stdin, f.Namespace, f.Notef = g.streams.In, cmp.Or(g.namespace(), g.manifestNamespace), g.notef
-	f.Command, f.Environments, f.Rendering.Releases = commandWithoutPaths(f.cmd), g.environments, g.releases
+	f.Stdin, f.Namespace, f.Notef = g.streams.In, cmp.Or(g.namespace(), f.Namespace), g.notef
+	f.Command = commandWithoutPaths(f.cmd)
 	if run := &f.Rendering.Generator; run.Command != "" {
-		run.Environment = f.environment
 		run.Runner = generator.NewRunner(f.timeout, g.streams.ErrOut)
 	}
 	f.AssumeGateways = slices.Contains([]string{"explain", "test", "access"}, f.cmd.Name())
@@ -207,14 +216,11 @@ func (f *inputFlags) bind(g *global) {
 		g.progress.done()
 		g.tell(read)
 		if read.Saved != nil && f.live && livecluster.IsSourceOf(read.Saved.Snapshot) {
-			g.announce("", read.Saved.Snapshot)
+			g.warnOfOmissions(read.Saved.Snapshot)
 		}
 		if f.loaded != nil {
 			f.loaded(read)
 		}
-	}
-	if f.Remotes == nil {
-		f.Remotes = g.remotes
 	}
 	f.connect(g)
 }
@@ -276,6 +282,7 @@ func (f *inputFlags) readLive(ctx context.Context, g *global) (*snapshot.Snapsho
 	}
 	g.context = g.contextName(config)
 	g.lacksIstio = livecluster.LacksIstio(snap)
-	g.announce(g.context, snap)
+	g.header.Cluster = livereport.Cluster(g.context, snap)
+	g.warnOfOmissions(snap)
 	return snap, nil
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/decide/verdict"
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
@@ -106,7 +107,11 @@ func newLintCommand(g *global) *cobra.Command {
 			return f.run(cmd.Context(), g, o)
 		},
 	}
-	f.input.add(cmd, true)
+	f.input.add(g, cmd, true)
+	f.input.describeNeeds = func(r *settings.Request) {
+		r.NoDefaultEnvironment = cmd.Flags().NArg() > 0 // the command describes a rule
+		r.NoSavedTraffic = f.traffic.specified()
+	}
 	f.input.addOn(cmd)
 	flags := cmd.Flags()
 	addOutputFlag(cmd, &f.output, "json", "yaml", "markdown", "sarif", "junit", "github", "html")

@@ -80,7 +80,8 @@ func checkOutputFlag(cmd *cobra.Command) error {
 func printsText(cmd *cobra.Command) bool {
 	v := outputFormat(cmd)
 	printsYAML := cmd.Name() == "alerts" || cmd.Name() == "test" && cmd.Flags().Changed("write")
-	return v != nil && (*v.target == "" || *v.target == "wide") && !printsYAML
+	printsFileNames := cmd.Flags().Changed("accept")
+	return v != nil && (*v.target == "" || *v.target == "wide") && !printsYAML && !printsFileNames
 }
 
 // withTemplate runs a command, and passes its JSON through the template of -o, if there is one. The exit code is kept.

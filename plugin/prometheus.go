@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
+	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/mesh-audit/mesh-audit/audit/capacity"
@@ -18,6 +19,7 @@ import (
 type prometheusFlags struct {
 	cmd                          *cobra.Command
 	target, selector, configFile string
+	context                      string // set if the server was reached through a cluster
 }
 
 func (f *prometheusFlags) add(cmd *cobra.Command, data string) {
@@ -44,7 +46,14 @@ func (f *prometheusFlags) parseSelector() (prometheus.Selector, error) {
 }
 
 func (f *prometheusFlags) toOptions(g *global) (o prometheus.Options, err error) {
-	o.Cluster, o.Notef = g.restConfig, g.notef
+	o.Notef = g.notef
+	o.Cluster = func() (*rest.Config, error) {
+		config, err := g.restConfig()
+		if err == nil {
+			f.context = g.contextName(config)
+		}
+		return config, err
+	}
 	o.Target, err = prometheus.ParseTarget(f.target)
 	if err != nil {
 		return o, usageError("--prometheus: %w", err)

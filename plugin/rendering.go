@@ -104,8 +104,7 @@ func commandWithoutPaths(cmd *cobra.Command) string {
 func inputArguments(flags *pflag.FlagSet) string {
 	return shell.Join(flagArguments(flags, func(name string) bool {
 		common := []string{"filename", "recursive", "kustomize", "render", "demo", "on", "base", "namespace", "settings"}
-		selectsInput := slices.Contains(common, name) || sectionOf(name).input || isConnectionFlag(flags.Lookup(name))
-		return selectsInput && flags.Lookup(name).Annotations[fromSettings] == nil
+		return slices.Contains(common, name) || sectionOf(name).input || isConnectionFlag(flags.Lookup(name))
 	})...)
 }
 

@@ -122,10 +122,7 @@ func newRoot(streams genericiooptions.IOStreams, subcommands []subcommand) (*cob
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 		// no command has one of its own
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
-			if err := cmp.Or(g.validate(), checkOutputFlag(cmd)); err != nil {
-				return err
-			}
-			return g.settings(cmd)
+			return cmp.Or(g.validate(), checkOutputFlag(cmd))
 		},
 		Annotations: map[string]string{cobra.CommandDisplayNameAnnotation: "kubectl mesh-audit"},
 	}

@@ -121,7 +121,7 @@ func newScopeCommand(g *global) *cobra.Command {
 			return o.run(cmd.Context(), g)
 		},
 	}
-	f.input.add(cmd, true)
+	f.input.add(g, cmd, true)
 	f.input.addOn(cmd)
 	flags := cmd.Flags()
 	addOutputFlag(cmd, &f.output, "wide", "json", "yaml", "envoy", "html", "name")

@@ -1,150 +1,77 @@
 package plugin
 
 import (
-	"cmp"
-	"fmt"
-	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
-	"github.com/mesh-audit/mesh-audit/report"
 )
 
 const settingsName = settings.FileName
 
-// usesSettings reports whether the settings file applies to the command. It does not apply to the demo meshes.
-func (g *global) usesSettings(cmd *cobra.Command) bool {
-	demo := cmd.Flags().Lookup("demo")
-	return demo != nil && demo.Value.String() == "" && g.settingsFile != "none"
+// usesSettings reports whether the settings file applies. It does not apply to the demo meshes.
+func (f *inputFlags) usesSettings(g *global) bool { return f.Demo == "" && g.settingsFile != "none" }
+
+// request returns what the user typed, apart from the values of the flags.
+func (f *inputFlags) request(g *global) (settings.Request, error) {
+	r := settings.Request{
+		Typed: map[string]bool{}, File: g.settingsFile, NoFile: !f.usesSettings(g), Environment: f.environment, Verbose: g.verbose,
+	}
+	f.flags.Visit(func(flag *pflag.Flag) { r.Typed[flag.Name] = true })
+	switch {
+	case r.Typed["environment"] && r.NoFile:
+		return r, usageError("--environment needs a settings file, so it cannot be used with --demo or --settings none")
+	case r.Typed["environment"] && f.environment == "":
+		return r, usageError("--environment is empty")
+	}
+	return r, nil
 }
 
-// settings applies the repository's settings file. diff uses settings.Plan instead.
-func (g *global) settings(cmd *cobra.Command) error {
-	if !g.usesSettings(cmd) && cmd.Flags().Changed("environment") {
-		return usageError("--environment needs a settings file, so it cannot be used with --demo or --settings none")
-	}
-	if !g.usesSettings(cmd) || cmd.Name() == "diff" {
-		return nil
-	}
-	if err := g.useDefaultEnvironment(cmd); err != nil {
-		return err
-	}
-	file, err := g.selectEnvironment(cmd)
+// resolve decides what the command reads, and completes the input options with the settings.
+func (f *inputFlags) resolve(g *global) error {
+	r, err := f.request(g)
 	if err != nil {
 		return err
 	}
-	if laysFiles(cmd.Flags()) {
-		g.releases, g.remotes = file.Releases, file.Remotes()
-		g.manifestNamespace = cmp.Or(file.Values(settings.NamespaceKey)...)
+	r.Sides = input.Sides{Options: *f.Options, On: f.on}
+	r.Sides.Notef = g.notef
+	r.Accepts = func(flag string) bool { return f.flags.Lookup(flag) != nil }
+	r.NoSavedTraffic = true
+	if f.describeNeeds != nil {
+		f.describeNeeds(&r)
 	}
-	return g.applySettings(cmd, file, settings.Keys, []string{"remote", settings.NamespaceKey})
+	resolved, err := settings.Resolve(r)
+	if err != nil {
+		return inputError(err)
+	}
+	*f.Options = resolved.Options
+	f.on = resolved.Sources.On
+	g.sources = resolved.Sources
+	return g.applyCommandSettings(f.cmd, resolved.File)
 }
 
-// selectEnvironment loads the settings for --environment, and applies the environment's paths.
-func (g *global) selectEnvironment(cmd *cobra.Command) (settings.File, error) {
-	flags := cmd.Flags()
-	name, _ := flags.GetString("environment") // empty if the command has no such flag
-	file, err := settings.Load(g.settingsFile)
-	if err == nil {
-		file, err = file.Select(name)
-	}
-	switch {
-	case err != nil:
-		return file, usageError("%w", err)
-	case name == "" && flags.Changed("environment"):
-		return file, usageError("--environment is empty")
-	}
-	if flags.Changed("render") {
-		file = file.ForGenerator()
-	}
-	g.environments = file.Environments()
-	err = g.applySettings(cmd, file, settings.PathKeys, nil)
-	if err == nil && name != "" && !flags.Changed("filename") && !flags.Changed("kustomize") && !flags.Changed("render") {
-		err = inputError(file.NoFilesError(name))
-	}
-	return file, err
-}
+// aboutCluster describes a command whose subject is a running cluster, unless the user names another input.
+func aboutCluster(r *settings.Request) { r.NoDefaultEnvironment = true }
 
-// fromSettings annotates a flag that the settings file has set.
-const fromSettings = "mesh-audit/from-settings"
-
-// applySettings sets the flags that are not on the command line, and reports them. The caller applies the keys in except.
-func (g *global) applySettings(cmd *cobra.Command, file settings.File, keys, except []string) error {
-	flags := cmd.Flags()
-	var applied []string
-	for _, key := range keys {
-		flag := settingOf(cmd, key)
-		if flag == nil || flag.Changed || flag.Name == "fail-on" && flags.Changed("series") || // --series has no verdict
-			(key == "on" || key == "remote" || key == settings.NamespaceKey) && !laysFiles(flags) {
+// applyCommandSettings applies the keys that start with a command's name, such as lint-skip.
+// Their flags still count as not specified, so suggested commands do not repeat them.
+func (g *global) applyCommandSettings(cmd *cobra.Command, file settings.File) error {
+	for _, key := range settings.Keys {
+		name, isOwn := strings.CutPrefix(key, cmd.Name()+"-")
+		if !isOwn || cmd.Flags().Changed(name) || cmd.Flags().Changed("series") { // --series has no verdict
 			continue
 		}
 		for _, value := range file.Values(key) {
-			separator := " "
-			if flag.NoOptDefVal != "" {
-				separator = "="
-			}
-			applied = append(applied, "--"+flag.Name+separator+report.Clean(shell.Quote(value)))
-			if slices.Contains(except, key) {
-				continue
-			}
-			if err := flags.Set(flag.Name, value); err != nil {
+			err := cmd.Flag(name).Value.Set(value)
+			if err != nil {
 				return usageError("%s: %s: %w", file.Name, key, err)
 			}
-			_ = flags.SetAnnotation(flag.Name, fromSettings, []string{key})
+			g.detailf("note: %s sets --%s %s", file.Name, name, shell.Quote(value))
 		}
-	}
-	if len(applied) > 0 {
-		g.notef("note: %s sets %s", file.Name, strings.Join(applied, " "))
 	}
 	return nil
-}
-
-// laysFiles tells whether files are given that are no mesh by themselves.
-func laysFiles(flags *pflag.FlagSet) bool {
-	names, _ := flags.GetStringSlice("filename")
-	return (len(names) > 0 || flags.Changed("kustomize") || flags.Changed("render")) &&
-		!slices.ContainsFunc(names, func(name string) bool { return filepath.Ext(name) == ".snap" })
-}
-
-// settingOf is the command's flag that a setting is for; nil: it has none. What begins
-// with the name of a command is for that one, which then does not take the plain name.
-func settingOf(cmd *cobra.Command, key string) *pflag.Flag {
-	if own, ok := strings.CutPrefix(key, cmd.Name()+"-"); ok {
-		return cmd.Flags().Lookup(own)
-	}
-	if slices.Contains(settings.Keys, cmd.Name()+"-"+key) {
-		return nil
-	}
-	return cmd.Flags().Lookup(key)
-}
-
-// onlyOnce refuses a flag that takes one value and is given twice: the first
-// would be dropped without a word.
-func onlyOnce(flags *pflag.FlagSet) {
-	flags.VisitAll(func(f *pflag.Flag) {
-		switch f.Value.Type() {
-		case "string", "int", "int64", "float32", "duration":
-			f.Value = &single{Value: f.Value}
-		}
-	})
-}
-
-// single is the value of a flag that is given once.
-type single struct {
-	pflag.Value
-	set bool
-}
-
-// Set refuses the second value.
-func (s *single) Set(text string) error {
-	if s.set && text != s.String() {
-		return fmt.Errorf("the flag accepts only one value and is already set to %s", s.String())
-	}
-	s.set = true
-	return s.Value.Set(text)
 }

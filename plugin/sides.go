@@ -22,11 +22,12 @@ type sideFlags struct {
 	settingsFrom string
 }
 
-func (f *sideFlags) add(cmd *cobra.Command) {
+func (f *sideFlags) add(g *global, cmd *cobra.Command) {
 	f.Sides = &input.Sides{}
 	f.input.Options = &f.Sides.Options
 	f.input.isOverlay = true
-	f.input.add(cmd, true)
+	f.input.add(g, cmd, true)
+	cmd.PreRunE = nil // settings.Plan resolves the sources of each environment
 	flags := cmd.Flags()
 	f.given = flags.Changed
 	flags.StringVar(&f.Base, "base", "", "Mesh before the change: a path or Git revision (default: --on, or the current cluster)")

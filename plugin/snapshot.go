@@ -54,7 +54,8 @@ func newSnapshotCommand(g *global) *cobra.Command {
 			return writeSnapshot(cmd.Context(), g, f, output)
 		},
 	}
-	f.add(cmd, true)
+	f.add(g, cmd, true)
+	f.describeNeeds = aboutCluster
 	cmd.Flags().VarP(&outputValue{target: &output}, "output", "o", "File to write, or - for standard output")
 	acceptAllFlag(cmd)
 	_ = cmd.MarkFlagFilename("output", "snap")

@@ -15,7 +15,7 @@ import (
 // maxNamesShown limits the names in a summary line, without -v.
 const maxNamesShown = 5
 
-// printSources starts the output with what was rendered and what was not. Plain manifests need no such summary.
+// printSources states what could not be rendered. With -v, it also counts what was rendered.
 func (g *global) printSources(read *load.Result) {
 	summary := read.Rendering
 	if summary == nil || g.quiet {
@@ -41,7 +41,7 @@ func (g *global) printSources(read *load.Result) {
 			missing = append(missing, cmp.Or(r.Chart, r.Name))
 		}
 	}
-	if len(read.Releases)+summary.Kustomizations+summary.FluxKustomizations+summary.Applications > 0 {
+	if g.verbose && len(read.Releases)+summary.Kustomizations+summary.FluxKustomizations+summary.Applications > 0 {
 		parts := slices.Concat(
 			countIfAny(summary.Files, "file"), countIfAny(summary.Kustomizations, "kustomization"),
 			countIfAny(summary.FluxKustomizations, "Flux Kustomization"), countIfAny(summary.Applications, "Argo CD Application"),

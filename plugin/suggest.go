@@ -21,6 +21,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/command/sizereport"
 	"github.com/mesh-audit/mesh-audit/internal/command/update"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
@@ -100,8 +101,9 @@ type suggestFlags struct {
 	ambient     bool
 	proxyLogs   bool
 	update      string
-	target      *delivery.Target   // of update
-	deployed    *snapshot.Snapshot // the mesh that the manifests are overlaid on; can be nil
+	target      *delivery.Target    // of update
+	environment *update.Environment // likewise
+	deployed    *snapshot.Snapshot  // the mesh that the manifests are overlaid on; can be nil
 }
 
 func newSuggestCommand(g *global) *cobra.Command {
@@ -124,8 +126,12 @@ func newSuggestCommand(g *global) *cobra.Command {
 			return f.run(cmd, g)
 		},
 	}
-	f.input.add(cmd, true)
+	f.input.add(g, cmd, true)
 	f.input.addOn(cmd)
+	f.input.describeNeeds = func(r *settings.Request) {
+		r.NeedsCluster = f.proxyLogs
+		r.NoSavedTraffic = f.DeclaredOnly
+	}
 	flags := cmd.Flags()
 	addOutputFlag(cmd, &f.output, "yaml", "json", "html")
 	f.traffic.add(cmd, "Observed traffic: a Prometheus result, Kiali graph, access log or CSV file (repeatable)")
@@ -156,7 +162,8 @@ func (f *suggestFlags) validate(g *global, flags *pflag.FlagSet) error {
 	if err := cmp.Or(f.input.validate(), f.validateAmbient(flags)); err != nil {
 		return err
 	}
-	observed := f.traffic.specified() || f.input.Demo != "" && !f.DeclaredOnly
+	hasTraffic := f.traffic.specified() || g.sources.HasTraffic()
+	observed := hasTraffic || f.input.Demo != "" && !f.DeclaredOnly
 	switch {
 	case flags.Changed("top") && f.Top < 1:
 		return usageError("--top must be at least 1")
@@ -176,10 +183,10 @@ func (f *suggestFlags) validate(g *global, flags *pflag.FlagSet) error {
 		return usageError("--update cannot be combined with --check, --canary or -o")
 	case f.AddOnly && (!f.writesManifests() || flags.Changed("canary")):
 		return usageError("--add-only requires --update or -o yaml, and cannot be combined with --canary")
-	case f.proxyLogs && !f.traffic.specified():
+	case f.proxyLogs && !hasTraffic:
 		return usageError("--proxy-logs requires --prometheus or --traffic, because the metrics show which logs to read")
-	case f.proxyLogs && !f.readsCluster():
-		return usageError("--proxy-logs requires a cluster as input. Add --on live, or use --settings none instead of manifests")
+	case f.proxyLogs && !g.sources.Cluster:
+		return usageError("--proxy-logs requires a cluster as input. Add --on live")
 	case f.CheckOnly && f.output != "" && f.output != "json":
 		return usageError("--check supports only -o text or json")
 	case f.writesManifests() && !observed && !f.DeclaredOnly && !f.ambient:
@@ -246,6 +253,11 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 	if base != nil {
 		f.deployed = base.Snapshot
 	}
+	defer f.noteExpiry(g)
+	err = f.checkSavedFile(g)
+	if err != nil {
+		return err
+	}
 	if f.ambient {
 		return f.runAmbient(cmd, g, in)
 	}
@@ -260,7 +272,7 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 	}
 	var sidecars *update.Sidecars
 	if f.target != nil {
-		repository, err := update.Open(cmd.Context(), f.target, f.updateInput(g, in), f.AddOnly)
+		repository, err := f.openTarget(cmd.Context(), g, in)
 		if err != nil {
 			return usageError("--update: %w", err)
 		}
@@ -284,7 +296,7 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 		g.streams.ErrOut = f.Destination.Secrets.Writer(g.streams.ErrOut)
 	}
 	f.estimateAmbient(cmd.Context(), r)
-	r.Diagnostics = in.Diagnostics
+	f.describeInput(r, in)
 	outcome := gate.Mesh(f.CheckOnly && len(r.Missing) > 0, r.Diagnostics, r.Gaps)
 	if f.writesManifests() {
 		for _, note := range sizereport.ManifestNotes(r) {
@@ -299,7 +311,7 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 	}
 	commands := f.commands(cmd, g, in)
 	if sidecars != nil {
-		return cmp.Or(f.writeSidecars(g, sidecars, r, commands), exitFor(outcome))
+		return cmp.Or(f.writeSidecars(cmd.Context(), g, sidecars, r, commands), exitFor(outcome))
 	}
 	if f.output == "" && f.CheckOnly {
 		commands.RepairPlaces = update.RepairPlaces(cmd.Context(), f.updateInput(g, in), r)
@@ -317,6 +329,14 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 		return unreadError(errors.New("the output does not add every missing host. To list them, use --check"))
 	}
 	return exitFor(outcome)
+}
+
+// describeInput adds the problems of the manifests and the traffic data to a report.
+func (f *suggestFlags) describeInput(r *suggest.Report, in *input.Mesh) {
+	r.Diagnostics = in.Diagnostics
+	if f.traffic.ageWarning != "" {
+		r.Warnings = append(r.Warnings, f.traffic.ageWarning)
+	}
 }
 
 // analysisError names the unread parts of the input first, because their resources are missing from the mesh.

@@ -70,7 +70,7 @@ func (f *suggestFlags) runAmbient(cmd *cobra.Command, g *global, in *input.Mesh)
 	if err := f.writeTraffic(g); err != nil {
 		return err
 	}
-	r.Diagnostics = in.Diagnostics
+	f.describeInput(r, in)
 	r.Context = g.context
 	outcome := gate.Mesh(false, r.Diagnostics, r.Gaps)
 	if outcome == result.GateIncomplete && !f.Force {
@@ -106,7 +106,7 @@ func (f *suggestFlags) openForAmbient(ctx context.Context, g *global, in *input.
 	if warning != "" {
 		g.notef("warning: %s", warning)
 	}
-	return update.Open(ctx, f.target, f.updateInput(g, in), false)
+	return f.openTarget(ctx, g, in)
 }
 
 // writeAmbientStep implements --update. A plan without steps is also printed if it is refused, because it has the reasons.
@@ -131,6 +131,9 @@ func (f *suggestFlags) writeAmbientStep(
 	out := repository.Secrets().Writer(g.streams.Out)
 	if err := sizereport.AmbientUpdate(textui.New(out, g.width(), g.colored()), r, written); err != nil {
 		return unreadError(fmt.Errorf("cannot write the report: %w", err))
+	}
+	if err == nil {
+		err = f.supplyCheck(ctx, g, written)
 	}
 	return cmp.Or(updateError(err), exitFor(outcome))
 }

@@ -12,8 +12,11 @@ import (
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
 	"github.com/mesh-audit/mesh-audit/audit/input"
+	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
 	"github.com/mesh-audit/mesh-audit/internal/command/sizereport"
+	"github.com/mesh-audit/mesh-audit/internal/command/update"
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
@@ -22,8 +25,9 @@ import (
 func (f *suggestFlags) commands(cmd *cobra.Command, g *global, in *input.Mesh) sizereport.Commands {
 	c := sizereport.Commands{
 		Suggest: repeatCommand(cmd), File: cmp.Or(f.update, generatedFile(in)), Canary: f.Canary != "",
-		Live: f.readsCluster(), Running: in.Snapshot.Running(), ProxyLogs: f.proxyLogs, Demo: f.input.Demo != "",
-		AllNamespaces: f.readsCluster() && !f.input.Files() && !cmd.Flags().Changed("namespace") && !cmd.Flags().Changed("all-namespaces"),
+		Live: g.sources.Cluster, Running: in.Snapshot.Running(), ProxyLogs: f.proxyLogs, Demo: g.sources.Demo != "",
+		Stdin:         g.sources.ReadsStdin(),
+		AllNamespaces: g.sources.Cluster && !g.sources.HasManifests() && !cmd.Flags().Changed("namespace") && !cmd.Flags().Changed("all-namespaces"),
 		Diff:          repeatAs(cmd, "diff", "namespace", "all", "pushes"), Apply: g.withConnection("kubectl apply"),
 	}
 	c.SuggestAnywhere = repeatFlags(cmd, cmd.Name(), sharedWith(cmd.Name(), outputFlags), absoluteValue)
@@ -31,31 +35,37 @@ func (f *suggestFlags) commands(cmd *cobra.Command, g *global, in *input.Mesh) s
 		input := f.updateInput(g, in)
 		c.Directory = input.Directory()
 	}
+	// diff and snapshot do not use the default environment as suggest does.
+	environment := ""
+	if g.sources.Environment != "" && !cmd.Flags().Changed("environment") {
+		environment = " " + shell.Join("--environment", g.sources.Environment)
+	}
 	switch {
 	case f.Demo:
 		c.Diff += " --traffic " + demoTraffic
-	case c.Demo, f.input.on != "":
+	case f.proxyLogs && g.sources.On != "" && !cmd.Flags().Changed("on"):
+		c.Diff += " --on " + settings.Live
+	case c.Demo, g.sources.On != "":
 	case c.Live:
 		c.Snapshot = repeatAs(cmd, "snapshot", "namespace", "all")
-		c.Scope = repeatAs(cmd, "scope", "all", "top", "pushes", "prometheus", "prometheus-config", "prometheus-selector")
+		c.Scope = repeatAs(cmd, "scope", "all", "top", "pushes", "traffic", "save-traffic",
+			"prometheus", "prometheus-config", "prometheus-selector")
 		if c.Directory != "" {
 			c.Diff = ""
 		}
 	case c.Directory != "" && len(f.Manifests) == 0: // a snapshot
 		c.Diff = ""
+	case c.Directory != "" && !c.Stdin && update.IsCleanCheckout(cmd.Context(), c.Directory):
+		c.Diff += environment + " --base HEAD"
 	case c.Directory != "":
-		c.Snapshot = repeatAs(cmd, "snapshot", "all")
+		c.Snapshot = repeatAs(cmd, "snapshot", "all") + environment
 		c.Diff += " --on " + sizereport.SnapshotFile
 	default: // diff applies files only to a cluster, a snapshot or one directory
-		c.Snapshot = repeatAs(cmd, "snapshot", "all")
+		c.Snapshot = repeatAs(cmd, "snapshot", "all") + environment
 		c.Diff = repeatOnly(cmd, "diff", "traffic", "save-traffic", "prometheus", "prometheus-config", "prometheus-selector") +
 			" --on " + sizereport.SnapshotFile
 	}
 	return c
-}
-
-func (f *suggestFlags) readsCluster() bool {
-	return f.input.on == "live" || f.input.Demo == "" && !f.input.Files()
 }
 
 // generatedFile returns the first input file that suggest wrote, or "".
@@ -83,7 +93,7 @@ func repeatCommand(cmd *cobra.Command) string {
 
 // repeatAs returns a command line for another command, with the flags that it shares with this one.
 func repeatAs(cmd *cobra.Command, name string, except ...string) string {
-	return repeatFlags(cmd, name, sharedWith(name, except), sameValue)
+	return repeatFlags(cmd, name, sharedWith(name, except), repeatedValue)
 }
 
 func sharedWith(name string, except []string) func(flag string) bool {
@@ -98,16 +108,23 @@ func sharedWith(name string, except []string) func(flag string) bool {
 // repeatOnly is like repeatAs, but repeats only some flags, and those that select the cluster and the settings.
 func repeatOnly(cmd *cobra.Command, name string, flags ...string) string {
 	flags = slices.Concat(flags, connectionFlags, []string{"settings"})
-	return repeatFlags(cmd, name, func(flag string) bool { return slices.Contains(flags, flag) }, sameValue)
+	return repeatFlags(cmd, name, func(flag string) bool { return slices.Contains(flags, flag) }, repeatedValue)
 }
 
-func sameValue(_ *pflag.Flag, value string) string { return value }
+// repeatedValue replaces standard input, which cannot be read again, with the file in which reports advise saving it.
+func repeatedValue(flag *pflag.Flag, value string) string {
+	if value == load.Stdin && (flag.Name == "filename" || flag.Name == "on") {
+		return sizereport.InputFile
+	}
+	return value
+}
 
 // pathFlags name a file, as do the flags that have a file completion.
 var pathFlags = []string{"save-traffic", "settings", "kubeconfig", "certificate-authority", "client-certificate", "client-key"}
 
 // absoluteValue keeps a value that is not a file, such as "-" or a Git revision.
 func absoluteValue(flag *pflag.Flag, value string) string {
+	value = repeatedValue(flag, value)
 	_, isFile := flag.Annotations[cobra.BashCompFilenameExt]
 	_, isDirectory := flag.Annotations[cobra.BashCompSubdirsInDir]
 	if !isFile && !isDirectory && !slices.Contains(pathFlags, flag.Name) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/command/header"
 	"github.com/mesh-audit/mesh-audit/internal/load/prometheus"
 	"github.com/mesh-audit/mesh-audit/internal/load/proxylogs"
 	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
@@ -27,16 +28,26 @@ func (f *suggestFlags) readTraffic(g *global) (*traffic.Seen, error) {
 	}
 	f.traffic.allowIncomplete = f.Force
 	f.traffic.withActivity = true
-	seen, err := f.traffic.read(g)
+	seen, err := f.traffic.readFlags(g)
 	f.StaleDays = f.traffic.staleDays
 	if err == nil && savedtraffic.Exists(f.saveTraffic) && len(seen.Partial()) == 0 {
-		err = f.readSaved(seen, savedErr)
+		err = f.readSaved(g, seen, savedErr)
+	}
+	if err == nil {
+		seen, err = g.withSavedTraffic(seen)
 	}
 	if err != nil || seen != nil || f.input.Demo == "" || f.DeclaredOnly {
 		return seen, err
 	}
 	f.Demo = true
-	return withDemoTraffic(nil, f.input.Demo)
+	return g.withDemoTraffic(nil, f.input.Demo)
+}
+
+// noteExpiry says how to refresh the saved traffic, if there is no current data.
+func (f *suggestFlags) noteExpiry(g *global) {
+	if command := g.sources.RefreshCommand(); command != "" && f.Traffic.Expired() {
+		g.notef("To refresh the expired traffic data, run:\n  %s", g.withConnection(command))
+	}
 }
 
 // connectLogs implements --proxy-logs.
@@ -60,12 +71,13 @@ func (f *suggestFlags) connectLogs(g *global) error {
 
 // readSaved adds the earlier days of the --save-traffic file, so that the Sidecars agree with the extended file.
 // err is the result of opening it.
-func (f *suggestFlags) readSaved(seen *traffic.Seen, err error) error {
+func (f *suggestFlags) readSaved(g *global, seen *traffic.Seen, err error) error {
 	if err := f.savedFile.Check(); err != nil {
 		return unreadError(fmt.Errorf("--save-traffic: %w", err))
 	}
 	if f.traffic.saved != nil && !slices.Contains(f.traffic.files, f.saveTraffic) {
 		err = seen.ReadNamed(f.saveTraffic, bytes.NewReader(f.traffic.saved.Bytes()))
+		g.header.Traffic = append(g.header.Traffic, header.Traffic{Name: f.saveTraffic})
 	}
 	if err != nil {
 		return usageError("--save-traffic: %w", err)

@@ -1,6 +1,7 @@
 package plugin
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -14,17 +15,19 @@ import (
 
 func (f *suggestFlags) updateInput(g *global, in *input.Mesh) update.Input {
 	settingsFile := g.settingsFile
-	if !g.usesSettings(f.input.cmd) {
+	if !f.input.usesSettings(g) {
 		settingsFile = "none"
 	}
 	return update.Input{
 		Mesh: in.Snapshot, Rendering: settings.RenderOptionsOf(&f.input.Options.Options), InManifests: suggest.SidecarKeys(f.Manifests),
-		SettingsFile: settingsFile, Environment: f.input.environment,
+		SettingsFile: settingsFile, Environment: g.sources.Environment,
 	}
 }
 
 // writeSidecars implements --update. The traffic is saved unless a write fails.
-func (f *suggestFlags) writeSidecars(g *global, sidecars *update.Sidecars, r *suggest.Report, commands sizereport.Commands) error {
+func (f *suggestFlags) writeSidecars(
+	ctx context.Context, g *global, sidecars *update.Sidecars, r *suggest.Report, commands sizereport.Commands,
+) error {
 	written, err := sidecars.Write(r)
 	if written == nil {
 		return updateError(err)
@@ -35,7 +38,8 @@ func (f *suggestFlags) writeSidecars(g *global, sidecars *update.Sidecars, r *su
 	if err := f.writeTraffic(g); err != nil {
 		return err
 	}
-	return updateError(err)
+	supplyErr := f.supplyCheck(ctx, g, written)
+	return updateError(errors.Join(err, supplyErr))
 }
 
 // updateError gives a refusal the exit code of a usage error, unless other changes were written.

@@ -96,7 +96,7 @@ func newTestCommand(g *global) *cobra.Command {
 			return f.run(cmd.Context(), g, args)
 		},
 	}
-	f.input.add(cmd, true)
+	f.input.add(g, cmd, true)
 	f.input.addOn(cmd)
 	flags := cmd.Flags()
 	addOutputFlag(cmd, &f.output, "json", "yaml", "junit", "github")

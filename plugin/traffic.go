@@ -11,6 +11,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/demo"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/command/header"
 	"github.com/mesh-audit/mesh-audit/internal/load/prometheus"
 	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
 	"github.com/mesh-audit/mesh-audit/internal/shared/gctuning"
@@ -26,8 +27,9 @@ type trafficFlags struct {
 	withActivity    bool               // see prometheus.TrafficOptions
 	saved           *savedtraffic.File // likewise
 
-	export    *savedtraffic.File // the server's data as a traffic file; set by read
-	staleDays int                // see prometheus.Traffic
+	export     *savedtraffic.File // the server's data as a traffic file; set by read
+	staleDays  int                // see prometheus.Traffic
+	ageWarning string             // set if the data of the flags is old
 }
 
 func (f *trafficFlags) add(cmd *cobra.Command, usage string) {
@@ -42,21 +44,18 @@ func (f *trafficFlags) specified() bool { return len(f.files) > 0 || f.server.ta
 const demoTraffic = "demo"
 
 func (f *trafficFlags) readFiles(g *global) (*traffic.Seen, error) {
-	if !slices.Contains(f.files, demoTraffic) {
-		return traffic.ReadFiles(f.files)
+	mesh := g.command.Flag("demo").Value.String()
+	files := slices.DeleteFunc(slices.Clone(f.files), func(name string) bool { return name == demoTraffic && mesh != "" })
+	seen, err := traffic.ReadFiles(files)
+	g.header.Traffic = header.Files(seen, time.Now())
+	if err != nil || len(files) == len(f.files) {
+		return seen, err
 	}
-	mesh := g.command.Flag("demo")
-	if mesh == nil || !mesh.Changed {
-		return traffic.ReadFiles(f.files)
-	}
-	seen, err := traffic.ReadFiles(slices.DeleteFunc(slices.Clone(f.files), func(name string) bool { return name == demoTraffic }))
-	if err != nil {
-		return nil, err
-	}
-	return withDemoTraffic(seen, mesh.Value.String())
+	return g.withDemoTraffic(seen, mesh)
 }
 
-func withDemoTraffic(seen *traffic.Seen, mesh string) (*traffic.Seen, error) {
+func (g *global) withDemoTraffic(seen *traffic.Seen, mesh string) (*traffic.Seen, error) {
+	g.header.Traffic = append(g.header.Traffic, header.Traffic{Name: demoTraffic})
 	text, err := demo.Traffic(mesh)
 	if err != nil {
 		return nil, err
@@ -68,8 +67,25 @@ func withDemoTraffic(seen *traffic.Seen, mesh string) (*traffic.Seen, error) {
 	return seen, seen.ReadNamed(demoTraffic, bytes.NewReader(text))
 }
 
-// read combines the files and the server's data. It returns nil if there is no source.
+// read returns the data of the flags and of the traffic setting, or nil if there is none.
 func (f *trafficFlags) read(g *global) (*traffic.Seen, error) {
+	seen, err := f.readFlags(g)
+	if err != nil {
+		return nil, err
+	}
+	if f.ageWarning != "" {
+		g.notef("warning: %s", f.ageWarning)
+	}
+	return g.withSavedTraffic(seen)
+}
+
+func (g *global) withSavedTraffic(seen *traffic.Seen) (*traffic.Seen, error) {
+	seen, err := g.sources.ReadTraffic(seen, time.Now())
+	return seen, inputError(err)
+}
+
+// readFlags combines the files and the server's data. It returns nil if there is no source.
+func (f *trafficFlags) readFlags(g *global) (*traffic.Seen, error) {
 	seen, err := f.readFiles(g)
 	if err != nil {
 		return nil, usageError("--traffic %w", err)
@@ -87,11 +103,13 @@ func (f *trafficFlags) read(g *global) (*traffic.Seen, error) {
 			return err
 		}
 		if data.QueriedDays < prometheus.TrafficDays {
-			g.notef("note: read %d days of traffic from %s. With the saved file, there is data for %d of the last %d days",
+			g.detailf("note: read %d days of traffic from %s. With the saved file, there is data for %d of the last %d days",
 				data.QueriedDays, client.Name, data.Days, prometheus.TrafficDays)
 		} else {
-			g.notef("note: read traffic from %s, which has data for %d of the last %d days", client.Name, data.Days, prometheus.TrafficDays)
+			g.detailf("note: read traffic from %s, which has data for %d of the last %d days", client.Name, data.Days, prometheus.TrafficDays)
 		}
+		g.header.Traffic = append(g.header.Traffic,
+			header.Traffic{Name: client.Name, Context: f.server.context, Days: data.Days, AgeDays: data.StaleDays})
 		f.export = data.File
 		f.staleDays = data.StaleDays
 		seen = cmp.Or(seen, &traffic.Seen{})
@@ -100,7 +118,7 @@ func (f *trafficFlags) read(g *global) (*traffic.Seen, error) {
 	if err == nil && seen != nil && !seen.End().IsZero() && !slices.Contains(f.files, demoTraffic) {
 		if age := time.Since(seen.End()); f.staleDays > 0 || age > timeline.Week {
 			days := max(f.staleDays, int(age/timeline.Day))
-			g.notef("warning: the newest traffic data is %s old, so it omits newer dependencies", textui.Count(days, "day", "days"))
+			f.ageWarning = "The newest traffic data is " + textui.Count(days, "day", "days") + " old, so it omits newer dependencies."
 		}
 	}
 	return seen, err

@@ -88,7 +88,8 @@ func newVerifyCommand(g *global) *cobra.Command {
 			return o.run(cmd.Context(), g)
 		},
 	}
-	o.input.add(cmd, true)
+	o.input.add(g, cmd, true)
+	o.input.describeNeeds = aboutCluster
 	o.input.addOn(cmd)
 	flags := cmd.Flags()
 	flags.Lookup("timeout").Usage += ", and for fetching the configuration of each proxy (at most 2 minutes per proxy)"

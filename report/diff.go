@@ -69,6 +69,7 @@ func (w *diffWriter) details(suggested map[string]bool) {
 	}
 	if action != "" {
 		w.Headline(textui.Bold, "Next:", action)
+		w.Indent().Indent().Code(next.remedy)
 	}
 	if !w.view.endangersRequests() { // otherwise, the requests come first
 		w.growth()

@@ -13,10 +13,13 @@ import (
 func (m *markdown) action() {
 	next := m.view.nextStep()
 	isOnlyDifference := len(m.view.Gates) == 0 && m.view.Result != result.GateIncomplete // a comment has no exit code to explain
-	if next.text == "" || isOnlyDifference || !m.isFirst(next.text) {
+	if next.text == "" || isOnlyDifference || !m.isFirst(next.text+next.remedy) {
 		return
 	}
 	m.add("\n**Next:** " + plainSentences(next.text) + "\n")
+	if next.remedy != "" {
+		m.add("\n" + commandBlock(next.remedy))
+	}
 	for sentence := range strings.SplitSeq(next.text, ". ") {
 		m.isFirst(strings.TrimSuffix(sentence, ".")) // so that the details do not repeat it
 	}
@@ -25,15 +28,19 @@ func (m *markdown) action() {
 func (m *markdown) acceptCommand() (text string) {
 	next := m.view.nextStep()
 	if next.command != "" && m.isFirst(next.command) {
-		fence := "```"
-		for strings.Contains(next.command, fence) {
-			fence += "`"
-		}
-		var block strings.Builder
-		textui.New(&block, commandWidth, false).Shell(next.command)
-		text += "\n" + plain(next.accept) + "\n\n" + fence + "sh\n" + block.String() + fence + "\n"
+		text += "\n" + plain(next.accept) + "\n\n" + commandBlock(next.command)
 	}
 	return text
+}
+
+func commandBlock(command string) string {
+	fence := "```"
+	for strings.Contains(command, fence) {
+		fence += "`"
+	}
+	var block strings.Builder
+	textui.New(&block, commandWidth, false).Shell(command)
+	return fence + "sh\n" + block.String() + fence + "\n"
 }
 
 // commandWidth is the number of columns that a code block in a GitHub comment shows without scrolling.

@@ -12,6 +12,7 @@ import (
 // nextStep is what to do about a verdict.
 type nextStep struct {
 	text    string
+	remedy  string // a command that the text introduces; may be empty
 	accept  string // introduces the command
 	command string // accepts the change instead; may be empty
 }
@@ -27,7 +28,7 @@ func (v *diffView) nextStep() nextStep {
 		if v.AcceptCommand == "" {
 			return nextStep{text: fix}
 		}
-		return nextStep{fix, accept + ", run this command and commit the file that it writes:", v.AcceptCommand}
+		return nextStep{text: fix, accept: accept + ", run this command and commit the file that it writes:", command: v.AcceptCommand}
 	}
 	switch {
 	case v.Result == result.GateIncomplete && (foundNoProxies(v.Diff) || len(unreadOf(nil, failedDownloads(v.Gaps))) > 0):
@@ -52,6 +53,11 @@ func (v *diffView) nextStep() nextStep {
 			return orAccept(v.fix()+" "+text, "To accept the change instead")
 		}
 		return orAccept(text+" Otherwise, correct or revert the policy.", "To accept the change instead")
+	case failed("lost") && v.hostsOf(isKnownLoss) == 0 && v.hostsOf(effect.IsLost) > 0 && v.RefreshCommand != "":
+		step := orAccept("The saved traffic data has expired, so it cannot show that these requests are unused. "+
+			"Refresh it from the environment's cluster, and commit the file with this change:", "If you know that no client sends them")
+		step.remedy = v.RefreshCommand
+		return step
 	case failed("lost") && v.hostsOf(isKnownLoss) == 0 && v.missingDataAdvice() != "":
 		return orAccept("The traffic data cannot show whether any client sends these requests. "+v.missingDataAdvice(),
 			"If you know that no client sends them")
@@ -80,7 +86,7 @@ func (v *diffView) fix() string {
 	if steps := v.remedies(); len(steps) > 0 {
 		text += " To keep the change, also " + strings.Join(steps, ", and ") + "."
 	}
-	if advice := v.missingDataAdvice(); advice != "" {
+	if advice := v.missingDataAdvice(); advice != "" && v.RefreshCommand == "" {
 		text += " This applies only to the known clients. For the others, the traffic data is incomplete. " + advice
 	}
 	return strings.TrimSpace(text + " " + v.unreachableFix())
@@ -113,6 +119,9 @@ func (v *diffView) causeFix() string {
 		in = v.cited(v.inputs[calls[0].Causes[0]])
 	}
 	switch {
+	case v.areCausedBySidecars(calls) && !slices.ContainsFunc(calls, hasKnownClient):
+		return "No client is known to use these hosts. To show that they are unused, give the check traffic data, " +
+			"with the traffic setting or --traffic. Otherwise, import the hosts, or revert " + v.causesText(calls) + "."
 	case len(groupBy(calls, causeKey)) == 1 && calls[0].Together && !calls[0].Unconfirmed:
 		return "Correct or revert " + v.causesText(calls) + ". Reverting any one of them is enough."
 	case in == nil || in.Kind != result.InputObject || waypointRemedy(calls[0]) != "":
@@ -124,19 +133,26 @@ func (v *diffView) causeFix() string {
 	case in.Ref().Kind == "AuthorizationPolicy", in.Ref().Kind == "NetworkPolicy":
 		return "Edit " + refText(in.Ref()) + " so that it allows the blocked clients."
 	case in.Ref().Kind == "Sidecar":
-		return "Import these hosts in " + refText(in.Ref()) + sidecarAlternative(calls)
+		return "Import these hosts in " + refText(in.Ref()) + ", or remove the clients' dependencies on them first."
 	case in.Base.IsZero():
 		return "Correct or remove " + refText(in.Ref()) + "."
 	}
 	return "Correct or revert the edit to " + refText(cmp.Or(in.Parameters, in.Ref())) + "."
 }
 
-// sidecarAlternative ends the advice for omitted hosts. Traffic data cannot excuse a host that a client is known to need.
-func sidecarAlternative(calls []*result.CallChange) string {
-	if slices.ContainsFunc(calls, func(c *result.CallChange) bool { return c.Seen || len(c.KnownClients) > 0 }) {
-		return ", or remove the clients' dependencies on them first."
+// hasKnownClient reports a request that traffic data cannot excuse.
+func hasKnownClient(c *result.CallChange) bool { return c.Seen || len(c.KnownClients) > 0 }
+
+// areCausedBySidecars reports whether only new or edited Sidecars cause some failures.
+func (v *diffView) areCausedBySidecars(calls []*result.CallChange) bool {
+	isOtherEdit := func(id string) bool {
+		in := v.cited(v.inputs[id])
+		return in == nil || in.Head.IsZero() || in.Ref().Kind != "Sidecar"
 	}
-	return ", or show with --traffic that no client uses them."
+	hasOtherCause := func(c *result.CallChange) bool {
+		return len(c.Causes) == 0 || slices.ContainsFunc(c.Causes, isOtherEdit)
+	}
+	return len(calls) > 0 && !slices.ContainsFunc(calls, hasOtherCause)
 }
 
 // causesText names the edited resources that cause some failures.

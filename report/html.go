@@ -95,7 +95,7 @@ func (e environment) page(input string) *htmlreport.Page {
 		Stats:   view.stats(),
 	}
 	if len(d.Gates) > 0 || next.command != "" {
-		page.Next = next.text
+		page.Next = strings.TrimSpace(next.text + " " + next.remedy)
 	}
 	if cause := view.sharedCause(); cause != "" {
 		page.Alerts = append(page.Alerts, htmlreport.Message{Label: "Cause:", Text: cause})

@@ -23,4 +23,5 @@ const (
 	ShortLivedClient   MissingReason = "shortLivedClient"   // the client's pods can end between two scrapes
 	UnnamedDestination MissingReason = "unnamedDestination" // the client has traffic without a host, which might be this request
 	RequestNotCaptured MissingReason = "notCaptured"        // the request does not pass through a proxy of the client
+	DataExpired        MissingReason = "expired"            // the file of the traffic setting is too old
 )

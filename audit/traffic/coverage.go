@@ -55,7 +55,7 @@ func (s *Seen) Coverage(m *mesh.Mesh) *Coverage {
 	c.listsAll = s.hasFormat(csvFormat) && !s.hasFormat(metricsFormat)
 	for _, file := range s.sources {
 		for _, proxy := range file.proxies {
-			if !file.someClients {
+			if !file.someClients && !file.expired {
 				c.add(file, proxy)
 				c.addFormerSidecar(file, proxy)
 			}
@@ -69,13 +69,16 @@ func (s *Seen) Coverage(m *mesh.Mesh) *Coverage {
 	if c.end.IsZero() {
 		c.end = c.lastDate(logFormat)
 	}
+	if c.end.IsZero() && s.Expired() {
+		c.end = s.End()
+	}
 	return c
 }
 
 func (c *Coverage) addRecord(r *Record) {
 	for i := range r.sightings {
 		seen := &r.sightings[i]
-		if seen.isSelective {
+		if seen.isSelective || seen.source.expired {
 			continue
 		}
 		c.addSeries(r, seen)

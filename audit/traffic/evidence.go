@@ -271,6 +271,8 @@ func (s *Seen) UnreportedWorkloads() map[string]DisabledMetrics {
 // Advice explains why a namespace is probably missing from the data, and what to do about it.
 func (c *Coverage) Advice(status Status) string {
 	switch {
+	case c.seen.Expired():
+		return expiredAdvice
 	case status == ServersOnly:
 		return `The metrics have no series of a sidecar with reporter="source". Check whether Prometheus drops them.`
 	case c.seen.metrics != nil:

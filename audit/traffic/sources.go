@@ -33,6 +33,8 @@ type source struct {
 	isGraph bool
 	// hasRoutedRequests is false for a log that has only passthrough traffic, as a filtered log does.
 	hasRoutedRequests bool
+	// expired is true if the file covers no proxy. See Seen.Expire.
+	expired bool
 }
 
 // listsProxies reports whether the file has istio_build, and so lists every proxy that was scraped.

@@ -28,6 +28,9 @@ func newAbsentClients(networks [2]*dataplane.Network, seen *traffic.Seen) *absen
 	if seen != nil {
 		a.names, _ = seen.Strangers(slices.Concat(Workloads(networks[reach.Base]), Workloads(networks[reach.Head])))
 	}
+	if seen.Expired() { // these clients might have been retired since
+		return a
+	}
 	for _, name := range a.names {
 		a.observedIn[name[:max(strings.IndexByte(name, '/'), 0)]] = true
 	}

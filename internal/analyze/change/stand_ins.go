@@ -25,6 +25,9 @@ type Doubt struct {
 func (a *Analysis) trafficGaps() []result.Gap {
 	var gaps effect.Gaps
 	for _, doubt := range a.doubts {
+		if a.options.Traffic.Expired() { // the data has excused no failure, and an absent client might have been retired since
+			doubt.Gap = result.Gap{Kind: result.Assumed, Object: doubt.Gap.Object, Text: "according to expired traffic data, " + doubt.Gap.Text}
+		}
 		gaps.Add(doubt.Gap)
 	}
 	return gaps.List

@@ -44,18 +44,20 @@ func (c *classifier) applyEvidence(v *verdict) []*verdict {
 	}
 	usage := c.witnesses.Decide(v.request(), v.Clients)
 	var verdicts []*verdict
-	if v.category == broken && !usage.Observed.Empty() {
+	if v.category == broken && !usage.Observed.Empty() && c.hasCurrentTraffic() {
 		verdicts = c.narrowToRequests(v, &usage)
 	}
 	if !usage.Observed.Empty() || !usage.Declared.Empty() {
 		used := v.with(slices.Clone(usage.Observed), v.category)
 		used.Clients.AddAll(usage.Declared)
 		used.observed = !usage.Observed.Empty()
-		used.presumed = !usage.Declared.Empty()
+		used.presumed = !usage.Declared.Empty() && c.hasCurrentTraffic()
 		verdicts = append(verdicts, used)
 	}
 	for _, unknown := range usage.Unknown {
-		unknown.Clients = unknown.Clients.Without(c.serverItself(v))
+		if c.hasCurrentTraffic() {
+			unknown.Clients = unknown.Clients.Without(c.serverItself(v))
+		}
 		if !unknown.Clients.Empty() {
 			verdicts = append(verdicts, c.unknownVerdict(v, unknown))
 		}
@@ -70,6 +72,9 @@ func (c *classifier) applyEvidence(v *verdict) []*verdict {
 	}
 	return verdicts
 }
+
+// hasCurrentTraffic is false for expired data, which only adds the failures of observed requests to the result without data.
+func (c *classifier) hasCurrentTraffic() bool { return c.traffic != nil && !c.traffic.Expired() }
 
 // serverItself returns the workloads behind a request's Service, which are not presumed to call it. The peers of a headless Service are.
 func (c *classifier) serverItself(v *verdict) (own reach.Set) {
@@ -107,6 +112,7 @@ func (c *classifier) unknownVerdict(v *verdict, unknown dependency.UnknownClient
 	case v.category == passthrough && v.request().IsDirect(): // it loses too little to fail a check on a guess
 	case v.Client.Unconfirmed:
 		c.blockOnUnconfirmedClient(part)
+	case reason == result.DataExpired:
 	case reason == result.NoTCPSeries: // traffic.Seen reports the gap
 		part.category = unused
 	case reason == result.ReportsDisabled && v.Client.Kind != reach.NamedPrincipal:

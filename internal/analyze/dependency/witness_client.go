@@ -216,8 +216,11 @@ func (w *Witnesses) ShortPeriods() (young, stale []string) {
 func (w *Witnesses) describeMissing(reason result.MissingReason) result.MissingData {
 	const listHosts = " List all hosts of these clients in a CSV file, and add it with --traffic."
 	text := w.base.Coverage().Advice(traffic.NamespaceMissing)
+	if w.seen.Expired() {
+		reason = result.DataExpired
+	}
 	switch reason {
-	case result.ProxyNotScraped:
+	case result.ProxyNotScraped, result.DataExpired:
 	case result.NoClientSeries:
 		text = w.base.Coverage().Advice(traffic.ServersOnly)
 	case result.ZtunnelNotScraped:

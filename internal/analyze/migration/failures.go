@@ -86,7 +86,7 @@ func (s *survey) isHarmful(c *result.CallChange) bool {
 		return !isRestored
 	}
 	hasOneWorkload := svc != nil && len(svc.backends) == 1
-	changesSubset := c.Fate == result.CallElsewhere && !hasOneWorkload && (s.Traffic == nil || c.Seen)
+	changesSubset := c.Fate == result.CallElsewhere && !hasOneWorkload && (s.Traffic == nil || s.Traffic.Expired() || c.Seen)
 	return effect.IsLost(c) || c.Fate == result.CallUnjudged || c.Rerouted() || changesSubset
 }
 
@@ -243,7 +243,7 @@ func (s *survey) hides(client *workload, svc *service) bool {
 }
 
 func (s *survey) trafficAdvice() string {
-	if s.Traffic != nil {
+	if s.Traffic != nil && !s.Traffic.Expired() {
 		return ""
 	}
 	return " If no client sends this request, show that with --prometheus or --traffic."

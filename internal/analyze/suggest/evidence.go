@@ -35,7 +35,7 @@ type evidenceBuilder struct {
 // gatherEvidence ignores the most recent part of the traffic data, if that duration is not 0.
 func gatherEvidence(b *baseline, ignored time.Duration, force bool) *evidence {
 	builder := evidenceBuilder{groupClients(b), ignored}
-	builder.force = force
+	builder.force = force && !b.traffic.Expired()
 	builder.assignEvidence()
 	return builder.evidence
 }

@@ -176,6 +176,8 @@ func (dc *dailyCheck) findSigns() {
 	case dc.StaleDays > 0:
 		dc.block(UnwatchedGap, result.Ref{}, "Prometheus has no traffic for the last "+textui.Count(dc.StaleDays, "day", "days")+
 			". Check that it still scrapes the proxies.")
+	case dc.traffic.Expired():
+		dc.block(UnwatchedGap, result.Ref{}, "The saved traffic data has expired, so it omits newer requests.")
 	case !hasData:
 		dc.block(UnwatchedGap, result.Ref{}, "The traffic data covers none of the clients that have a Sidecar. "+
 			dc.dependencies.Coverage().Advice(scoped[0].clients[0].coverage.Status))

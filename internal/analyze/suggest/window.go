@@ -107,7 +107,9 @@ func (tr *trafficReview) checkPeriods(addsHosts bool) error {
 	}
 	isUsable := tr.force || addsHosts || slices.ContainsFunc(clients, (*client).hasPeriod)
 	switch status := best.coverage.Status; {
-	case isUsable, status == traffic.Disabled:
+	case tr.traffic.Expired() && !isUsable && tr.SidecarsOnly:
+		return errors.New("the saved traffic data has expired, so it cannot show which hosts are unused")
+	case isUsable, tr.traffic.Expired(), status == traffic.Disabled:
 		tr.warnOfUncovered(clients)
 		tr.warnOfPeriods(clients)
 		return nil

@@ -1,4 +1,4 @@
-// Package livereport writes the lines that start every report on a cluster, and the roles for reading that cluster.
+// Package livereport describes what was read of a cluster, and writes the roles for reading that cluster.
 package livereport
 
 import (
@@ -10,15 +10,16 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
-// Context names the cluster that was read, and notes if it runs no istiod.
-func Context(p *textui.Printer, name string, s *snapshot.Snapshot) {
+// Cluster names the cluster that was read, and notes if it runs no istiod.
+func Cluster(contextName string, s *snapshot.Snapshot) string {
+	text := "context " + contextName
 	switch {
 	case livecluster.LacksIstio(s):
-		name += " (Istio is not installed)"
+		text += " (Istio is not installed)"
 	case livecluster.HasExternalIstiod(s):
-		name += " (managed or external control plane: istiod does not run in this cluster)"
+		text += " (managed or external control plane: istiod does not run in this cluster)"
 	}
-	p.Headline(textui.Bold, "Context:", name)
+	return text
 }
 
 // Omissions states which parts of the cluster were not read, if any. rbacCommand is the command that prints the roles.

@@ -99,7 +99,7 @@ func (r *Repository) NextStep(file File) string {
 		}
 	}
 	if len(names) == 0 {
-		return file.NextStep + " Then " + file.Requirement + "."
+		return file.NextStep + " Then " + file.Requirement + ", and add the job, " + settings.FileName + " and .mesh-audit/ to CODEOWNERS."
 	}
 	return file.NextStep + " Do not require the check until you fix the problems of " + strings.Join(names, ", ") + "."
 }

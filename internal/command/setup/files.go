@@ -91,6 +91,11 @@ func writeSetting(text *strings.Builder, indentedKey, value string) {
 	}
 }
 
+func writeTrafficSetting(text *strings.Builder, environment string) {
+	fmt.Fprintf(text, "    %s: [%s] # suggest --update saves the traffic data here\n",
+		settings.TrafficKey, settings.SuggestedTrafficFile(environment))
+}
+
 // Settings returns the settings file.
 func (r *Repository) Settings() File {
 	var text strings.Builder
@@ -116,7 +121,8 @@ func (r *Repository) Settings() File {
 	}
 	for _, e := range r.Environments {
 		if r.Generator != "" {
-			fmt.Fprintf(&text, "  %s: {} # --render runs once for each environment, whose name is in $%s\n", e.Name, generator.Variable)
+			fmt.Fprintf(&text, "  %s: # --render runs once for each environment, whose name is in $%s\n", e.Name, generator.Variable)
+			writeTrafficSetting(&text, e.Name)
 			continue
 		}
 		fmt.Fprintf(&text, "  %s:\n", scalar(e.Name))
@@ -138,6 +144,7 @@ func (r *Repository) Settings() File {
 		}
 		r.writeReleases(&text, e)
 		list("var: # placeholders; replace them with the real values", e.Variables, unchanged)
+		writeTrafficSetting(&text, e.Name)
 	}
 	return File{Name: filepath.Join(r.Root, settings.FileName), Text: text.String()}
 }

@@ -41,6 +41,7 @@ func FromSettings(ctx context.Context, file settings.File, command string, log i
 	for _, name := range file.WithInput(command != "") {
 		check := &trial{settings: &file, environment: name, rendering: d.rendering()}
 		e := &Environment{Environment: render.Environment{Name: name}, Obstacles: check.run(ctx), needsDownloads: command == ""}
+		e.Obstacles = append(e.Obstacles, d.exclusions(ctx, &file, name)...)
 		repo.Environments = append(repo.Environments, e)
 	}
 	return repo, ctx.Err()

@@ -103,6 +103,7 @@ func (d *discovery) tryChecks(ctx context.Context, repo *Repository, survey *ren
 	omitted := repo.omittedCharts()
 	for _, e := range repo.Environments {
 		e.findObstacles(ctx, &trial{settings: &file, environment: e.Name, rendering: d.rendering()}, survey, omitted)
+		e.Obstacles = append(e.Obstacles, d.exclusions(ctx, &file, e.Name)...)
 	}
 	return ctx.Err()
 }

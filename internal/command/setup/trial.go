@@ -117,7 +117,7 @@ func (t *trial) check(ctx context.Context, sides input.Sides) (*result.Diff, err
 	sides.Live = func(context.Context) (*snapshot.Snapshot, error) {
 		return nil, errors.New("init does not read a cluster")
 	}
-	request := settings.Request{Values: settings.Values{Sides: sides}, Proposed: t.settings, Environment: t.environment, NamesInput: true}
+	request := settings.Request{Values: settings.Values{Sides: sides}, Proposed: t.settings, Environment: t.environment, NoSavedTraffic: true}
 	request.FailOn = []string{"lost"} // the job sets it, unless the settings have conditions
 	plan, err := settings.Open(ctx, request)
 	if err != nil {

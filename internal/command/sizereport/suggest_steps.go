@@ -18,6 +18,12 @@ import (
 // SnapshotFile has the mesh before the rollout, in the commands that reports print.
 const SnapshotFile = "before.snap"
 
+// InputFile replaces standard input in the commands that reports print, and SaveInput is the step that creates it.
+const (
+	InputFile = "input.yaml"
+	SaveInput = "First save the input as " + InputFile + ", because standard input cannot be read again."
+)
+
 // Commands has the parts of the command lines that a suggest report prints. Each has the user's input and connection flags.
 type Commands struct {
 	Suggest, Apply  string
@@ -30,6 +36,7 @@ type Commands struct {
 	Directory     string // for --update, if the Sidecars belong with a repository's deployers; can be empty
 	Canary        bool
 	Demo          bool
+	Stdin         bool // the commands read InputFile
 	Live          bool // the input includes a cluster
 	Running       bool // the input is a cluster, or a copy of one
 	AllNamespaces bool // -n would select the Sidecars of one namespace

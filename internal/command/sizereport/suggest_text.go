@@ -40,6 +40,9 @@ func SuggestText(p *textui.Printer, r *suggest.Report, command Commands, all boo
 	page.printRemarks(p)
 	if steps := nextSteps(r, command); len(steps) > 0 {
 		section := p.Section(nextHeading)
+		if command.Stdin {
+			section.Text(SaveInput)
+		}
 		for _, step := range steps {
 			section.Item(textui.Plain, step.Label, step.Text)
 			section.Indent().Code(step.Code)

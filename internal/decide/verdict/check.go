@@ -29,8 +29,10 @@ func (e unselectedError) Unwrap() error { return e.error }
 // check takes one environment to its state.
 func (r runner) check(ctx context.Context, name string, part settings.Part, skipUnchanged bool) *Check {
 	c := &Check{name: cmp.Or(part.Name, name), Accepted: &accept.File{}}
+	c.Sources.Environment = c.name
 	e, err := r.plan.Environment(ctx, name, part)
 	if err == nil {
+		c.Sources = e.Sources
 		e.Sides.Rendering.SkipUnchanged = skipUnchanged && r.Filter == ""
 		c.Report, err = r.readAndAnalyze(ctx, e, c)
 	}
@@ -117,7 +119,12 @@ func (r runner) readAndAnalyze(ctx context.Context, e *settings.Environment, c *
 	} else if err != nil {
 		return nil, err
 	}
-	if sides.Traffic != nil && r.Warn != nil && base.Report == nil && head.Report == nil {
+	if sides.Traffic.Expired() {
+		d.RefreshCommand = e.Sources.RefreshCommand()
+	}
+	// Saved data keeps retired clients and hosts. They matter only if the change affects them, which the report then shows.
+	hasTrafficFlags := sides.Traffic != nil && !e.Sources.HasTraffic()
+	if hasTrafficFlags && r.Warn != nil && base.Report == nil && head.Report == nil {
 		for _, warning := range sides.Traffic.Warnings() {
 			r.Warn("--traffic: " + warning)
 		}

@@ -33,7 +33,8 @@ const (
 
 // Check is the result for one environment.
 type Check struct {
-	Report *result.Diff
+	Report  *result.Diff
+	Sources settings.Sources
 	// Annotated converts a location for annotations. It is nil if no mesh was read.
 	Annotated func(s result.Source, gone bool) result.Source
 	// AcceptedDir has the accepted changes. HasAccepted reports that the change adds or edits one.
@@ -105,6 +106,14 @@ func (o *Outcome) Report(view func(*result.Diff) *result.Diff) *result.Diff {
 	all := worstFirst(reports)
 	all.NotChecked = o.NotChecked
 	return all
+}
+
+// Sources returns what each check has read.
+func (o *Outcome) Sources() (sources []settings.Sources) {
+	for _, c := range o.Checks {
+		sources = append(sources, c.Sources)
+	}
+	return sources
 }
 
 // Unaccepted returns the worst result that remains after accepting a change.

@@ -5,8 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
+	"time"
 
+	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -29,27 +32,65 @@ func Open(name string) (*File, error) {
 	return f, nil
 }
 
-// parseSaved also normalizes the labels, so that a reformatted file has the same series.
+// OpenDated returns the metrics in a file if they have dates, or else nil. It converts the result of a range query to days.
+func OpenDated(name string) *File {
+	if !Exists(name) { // a pipe cannot be read again
+		return nil
+	}
+	text, _ := userfile.Read(name, userfile.Data) // reading the traffic has reported any error
+	f, err := Parse(text)
+	if err != nil {
+		return nil
+	}
+	for i := range f.Data.Result {
+		s := &f.Data.Result[i]
+		if len(s.Values) > 0 {
+			s.Days = timeline.Days(time.Unix(int64(s.Values[0][0]), 0), time.Unix(int64(s.Values[len(s.Values)-1][0]), 0))
+			s.Values = nil
+		}
+	}
+	err = f.normalize()
+	if err != nil || f.End().IsZero() {
+		return nil
+	}
+	return f
+}
+
+// End returns the end of the newest series, or the zero time if none has dates.
+func (f *File) End() (end time.Time) {
+	for i := range f.Data.Result {
+		if last := f.Data.Result[i].Days.End(); last.After(end) {
+			end = last
+		}
+	}
+	return end
+}
+
 func parseSaved(text []byte) (*File, error) {
 	f, err := Parse(text)
 	if err != nil {
 		return nil, err
 	}
+	return f, f.normalize()
+}
+
+// normalize encodes the labels again, so that a reformatted file has the same series. It rejects a series without days.
+func (f *File) normalize() error {
 	for _, list := range [][]Series{f.Data.Result, f.Proxies} {
 		for i := range list {
 			s := &list[i]
 			labels, err := s.Labels()
 			if err != nil {
-				return nil, err
+				return err
 			}
 			countsDays := labels[DaysLabel] == DaysValue || !s.Days.IsZero()
 			if !countsDays || len(s.Values) > 0 {
-				return nil, errors.New("it was not written by --save-traffic")
+				return errors.New("it was not written by --save-traffic")
 			}
 			s.Metric, _ = json.Marshal(labels) // strings always have an encoding
 		}
 	}
-	return f, nil
+	return nil
 }
 
 // Extend adds the series and days of another file.
@@ -104,6 +145,10 @@ func (f *File) Save(target *userfile.Watched, inputs []string) (omitted []string
 		default:
 			omitted = append(omitted, input)
 		}
+	}
+	err = os.MkdirAll(filepath.Dir(name), 0o777)
+	if err != nil {
+		return nil, err
 	}
 	return omitted, target.Write(f.Bytes(), 0o644)
 }

@@ -22,7 +22,7 @@ var (
 	renderingKeys = []string{"values", "var"}
 
 	// repositoryPathKeys have paths that must stay inside the Git repository.
-	repositoryPathKeys = []string{"filename", "kustomize", "values", "chart-dir", "accepted"}
+	repositoryPathKeys = []string{"filename", "kustomize", "values", "chart-dir", "accepted", TrafficKey}
 	// externalPathKeys have paths that can be outside it, such as that of a snapshot that a CI job downloads.
 	externalPathKeys = []string{"on", "mesh-config"}
 )
@@ -147,6 +147,9 @@ func (c *comparison) baseCheck() File {
 			if slices.Contains(c.Head.values["fail-on"], "unreachable") {
 				check.values["fail-on"] = []string{"lost", "unreachable"}
 			}
+		}
+		if c.Base.Name == "" {
+			check.values[TrafficKey] = c.Head.values[TrafficKey]
 		}
 		maps.Copy(check.values, c.Base.values)
 	}

@@ -74,7 +74,10 @@ func (v Values) clone() Values {
 
 // apply sets the fields of the keys that are not typed, and returns the equivalent flags.
 func (v *Values) apply(file File, keys []string, typed map[string]bool) (flags []string, err error) {
-	fields := v.fields()
+	return setFields(v.fields(), file, keys, typed)
+}
+
+func setFields(fields map[string]any, file File, keys []string, typed map[string]bool) (flags []string, err error) {
 	for _, key := range keys {
 		field, texts := fields[key], file.Values(key)
 		isUsed := field != nil || slices.Contains(sideKeys, key)

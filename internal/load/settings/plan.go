@@ -16,41 +16,16 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
-// Request is the command line of a comparison.
-type Request struct {
-	Values
-	// Typed has the names of the flags on the command line. They take precedence over the settings.
-	Typed map[string]bool
-	// File is the name of the settings file, or "" for the nearest one. With NoFile, none is read.
-	File   string
-	NoFile bool
-	// Proposed replaces the settings file of both sides, so that it can be tried before it is committed.
-	Proposed *File
-	// FromBase lets the base's settings configure the check, so that a change cannot weaken its own check.
-	FromBase bool
-	// FromMergeBase replaces a base revision with its merge base, if the head is behind it.
-	FromMergeBase bool
-	// Environment selects one environment. NamesInput reports that this or another flag selects the input.
-	Environment string
-	NamesInput  bool
-	// TrafficFiles are the sources of Sides.Traffic.
-	TrafficFiles []string
-}
-
 // previewFlags describe a change without editing a manifest.
 var previewFlags = []string{
 	"delete", "head-istio-version", "base-istio-version", "mesh-config", "base-mesh-config", "set-env", "base-set-env",
 	"head-remote", "base-remote",
 }
 
-func (r *Request) typedAny(names ...string) bool {
-	return slices.ContainsFunc(names, func(name string) bool { return r.Typed[name] })
-}
-
 // previewsEnvironment reports whether the flags describe a change to the manifests of an environment.
 func (r *Request) previewsEnvironment() bool {
 	return r.Environment != "" && r.typedAny(previewFlags...) && r.Sides.Base == "" && r.Sides.Head == "" &&
-		!r.typedAny("filename", "kustomize", "prune", "context", "kubeconfig", "cluster", "server", "only-namespace")
+		!r.typedAny("filename", "kustomize", "prune") && !r.typedAny(clusterFlags...)
 }
 
 // revisions returns the Git revisions that the sides are after the settings add paths. Without paths, no side is a revision.
@@ -132,7 +107,7 @@ func (p *Plan) list() (Checked, error) {
 	hasAll := baseHasAll && headHasAll
 	describesHead := r.Sides.Head != "" || isPreview
 	checked := Checked{Names: []string{r.Environment}}
-	if r.NoFile || r.NamesInput || describesHead && !hasAll && base == "" && head == "" {
+	if r.NoFile || r.namesInput() || describesHead && !hasAll && base == "" && head == "" {
 		return checked, nil
 	}
 	files := *p.files
@@ -166,6 +141,7 @@ type Environment struct {
 	BaseAcceptedDir string
 	// Warnings describe the changes to the check that a reviewer should see.
 	Warnings []result.Warning
+	Sources  Sources
 }
 
 // Environment returns a new value that shares no mutable state with another environment.
@@ -185,6 +161,7 @@ func (p *Plan) Environment(ctx context.Context, name string, part Part) (*Enviro
 	}
 	typed := map[string]bool{part.Key: true}
 	maps.Copy(typed, p.request.Typed)
+	typed[TrafficKey] = p.request.NoSavedTraffic || part.Name != "" // a part is another cluster than the environment's
 	if field, ok := e.fields()[part.Key].(*string); ok {
 		*field = part.Name
 		sides.Rendering.InheritsInject = true
@@ -222,9 +199,7 @@ func (p *Plan) configure(ctx context.Context, e *Environment, name string, typed
 		if err != nil {
 			return err
 		}
-		if len(flags) > 0 {
-			sides.Notef("note: %s sets %s", from.file.Name, strings.Join(flags, " "))
-		}
+		p.request.noteApplied(from.file, flags)
 	}
 	if name != "" && !sides.Files() {
 		return c.Head.NoFilesError(name)
@@ -248,6 +223,17 @@ func (p *Plan) configure(ctx context.Context, e *Environment, name string, typed
 	}
 	c.setKnownHosts(sides, typed)
 	c.guardInputs(ctx, sides, p.request.TrafficFiles)
+	e.Sources = sourcesOf(e.Name, sides)
+	e.Sources.Cluster = sides.ReadsCluster()
+	if p.SelectsEnvironment() {
+		e.Sources.Unchecked = p.files.Check.otherEnvironments(name, c.hasGenerator)
+	}
+	if !typed[TrafficKey] {
+		err = c.readTraffic(ctx, e)
+		if err != nil {
+			return err
+		}
+	}
 	e.Warnings = c.Warnings
 	if sides.Istiod.MeshConfig == "" {
 		if err := c.checkMeshConfig(ctx); err != nil {
@@ -269,4 +255,4 @@ func (p *Plan) Unlisted(found Parts) []Part {
 func (p *Plan) SelectsEnvironment() bool { return p.request.Environment != "" }
 
 // CoversRepository reports whether the settings, and not the command line, select what is checked.
-func (p *Plan) CoversRepository() bool { return !p.request.NoFile && !p.request.NamesInput }
+func (p *Plan) CoversRepository() bool { return !p.request.NoFile && !p.request.namesInput() }

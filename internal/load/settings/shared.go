@@ -2,7 +2,6 @@ package settings
 
 import (
 	"context"
-	"errors"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -38,7 +37,7 @@ func (c *comparison) guardInputs(ctx context.Context, sides *input.Sides, traffi
 			continue
 		}
 		warn("--traffic", name, unchecked)
-		if c.fromBase && c.removesLines(name) && modified(":(exclude)"+name) {
+		if c.fromBase && c.removesRecords(name) && modified(":(exclude)"+name) {
 			gap := effect.Unknown("traffic-records-removed", c.fileRef(name),
 				"The change removes records from this traffic file, which could hide failures that the rest of the change causes. "+
 					"Update the traffic file in a separate change.")
@@ -49,25 +48,6 @@ func (c *comparison) guardInputs(ctx context.Context, sides *input.Sides, traffi
 	if c.fromBase && sides.BaseInput != nil {
 		sides.SettingsGaps = append(sides.SettingsGaps, c.droppedPaths(sides)...)
 	}
-}
-
-// removesLines reports whether the base's version of a file has a line that the version on disk lacks.
-func (c *comparison) removesLines(name string) bool {
-	before, err := c.readTracked(&c.Base, name, userfile.Data)
-	if err != nil {
-		return !errors.Is(err, fs.ErrNotExist)
-	}
-	after, _ := userfile.Read(name, userfile.Data) // reading the traffic reports the error
-	kept := map[string]bool{"": true}
-	for line := range strings.Lines(string(after)) {
-		kept[strings.TrimSpace(line)] = true
-	}
-	for line := range strings.Lines(string(before)) {
-		if !kept[strings.TrimSpace(line)] {
-			return true
-		}
-	}
-	return false
 }
 
 func (c *comparison) fileRef(name string) result.Ref {

@@ -1,0 +1,42 @@
+package traffic
+
+import (
+	"slices"
+	"time"
+)
+
+// expiredAdvice explains result.DataExpired.
+const expiredAdvice = "The saved traffic data has expired, so it cannot show that a host is unused."
+
+// EndOf returns the end of the data in a file, or the zero time if the file has no dates.
+func (s *Seen) EndOf(file string) (end time.Time) {
+	extend := func(from *source, observed period) {
+		if last := observed.dates.End(); from.File == file && last.After(end) {
+			end = last
+		}
+	}
+	for _, from := range s.sources {
+		extend(from, from.period)
+	}
+	for i := range s.records {
+		for _, seen := range s.records[i].sightings {
+			extend(seen.source, seen.period)
+		}
+	}
+	return end
+}
+
+// Expire marks a file as too old to show that a request is unused. Its records still show what is in use. Call it before Attribute.
+func (s *Seen) Expire(file string) {
+	for _, from := range s.sources {
+		from.expired = from.expired || from.File == file
+	}
+	s.coverage = nil
+}
+
+// Expired reports whether a file has expired, and no current metrics replace it. It is false for nil.
+func (s *Seen) Expired() bool {
+	isExpired := func(from *source) bool { return from.expired }
+	hasCurrentMetrics := func(from *source) bool { return from.format == metricsFormat && !from.expired }
+	return s != nil && slices.ContainsFunc(s.sources, isExpired) && !slices.ContainsFunc(s.sources, hasCurrentMetrics)
+}

@@ -1,0 +1,107 @@
+package delivery
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+)
+
+// Environments describes what each environment of a repository deploys.
+type Environments struct{ inventory *inventory }
+
+// Environments returns what Open has found.
+func (r *Repository) Environments() Environments { return Environments{r.inventory} }
+
+// own returns the view that takes the changes, or else that of the input. It can be nil.
+func (e Environments) own() *view { return cmp.Or(e.inventory.selected, e.inventory.input) }
+
+// Selected returns the name of the environment that takes the changes, or "".
+func (e Environments) Selected() string {
+	own := cmp.Or(e.own(), &view{})
+	if own.environment != "" {
+		return own.environment
+	}
+	// The input can name the paths of an environment.
+	isOwn := func(d *deployer) bool { return slices.ContainsFunc(e.inventory.active, d.includes) }
+	matching := filter(e.inventory.views, func(v *view) bool {
+		return v.environment != "" && slices.ContainsFunc(filter(v.deployers, isSelected), isOwn)
+	})
+	if len(matching) != 1 {
+		return ""
+	}
+	return matching[0].environment
+}
+
+// Controllers returns the Flux, Argo CD and Helm resources that deploy each environment, even if its paths do not include them.
+func (e Environments) Controllers() map[string][]result.Ref {
+	var controllers []*deployer
+	for _, v := range e.inventory.views {
+		controllers = append(controllers, filter(v.deployers, func(d *deployer) bool { return !d.isAssumed() })...)
+	}
+	byEnvironment := map[string][]result.Ref{}
+	for _, v := range e.inventory.views {
+		own := filter(v.deployers, isSelected)
+		for _, d := range controllers {
+			buildsRoot := func(other *deployer) bool { return other == d || other.isAssumed() && other.root.dir == d.root.dir }
+			if v.environment == "" || !slices.ContainsFunc(own, buildsRoot) {
+				continue
+			}
+			ref := *d.Controller
+			if ref.Namespace == unknownNamespace {
+				ref.Namespace = ""
+			}
+			byEnvironment[v.environment] = append(byEnvironment[v.environment], ref)
+		}
+	}
+	return byEnvironment
+}
+
+// Deploys reports whether a written update changes a resource of the selected environment.
+func (e Environments) Deploys(ctx context.Context, u *Update) bool {
+	edits := filter(u.Edits, func(edit Edit) bool { return edit.Objects+edit.Listed > 0 || edit.Deleted })
+	if len(edits) == 0 || e.own() == nil {
+		return false
+	}
+	if e.inventory.selected != nil {
+		return true
+	}
+	// A directory of plain manifests also deploys a new file.
+	deployers, _ := e.inventory.render(ctx, e.own(), nil) // Prepare has rendered the same files
+	return slices.ContainsFunc(deployers, func(d *deployer) bool {
+		return slices.ContainsFunc(edits, func(edit Edit) bool { return d.readsFile(e.inventory.realPath(edit.Name)) })
+	})
+}
+
+// Renderings returns the ways to render the repository in which a controller searches a directory above a file.
+func (e Environments) Renderings(name string) (list []render.Options) {
+	searchesAbove := func(d *deployer) bool {
+		return !d.isAssumed() && d.root.layout == render.PlainFiles && source.Contains(d.root.dir, e.inventory.realPath(name))
+	}
+	for _, v := range e.inventory.views {
+		if slices.ContainsFunc(v.deployers, searchesAbove) {
+			options := v.options
+			options.Pool = e.inventory.Pool
+			options.Generator = generator.Run{}
+			list = append(list, options)
+		}
+	}
+	return list
+}
+
+// UnrenderedCharts returns the names of the selected environment's charts that are not available.
+func (e Environments) UnrenderedCharts() (charts []string) {
+	for _, d := range filter(cmp.Or(e.own(), &view{}).deployers, isSelected) {
+		for i := range d.Unrendered {
+			if r := &d.Unrendered[i]; r.Chart != "" && !r.ControlPlane {
+				charts = append(charts, r.Chart)
+			}
+		}
+	}
+	slices.Sort(charts)
+	return slices.Compact(charts)
+}

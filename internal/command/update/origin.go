@@ -1,0 +1,133 @@
+package update
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
+)
+
+// Origin is where the data for an update comes from.
+type Origin struct {
+	// Context is the kubeconfig context of the mesh or of Prometheus. It can be empty.
+	Context string
+	// Mesh is the input without any overlay. It can be nil.
+	Mesh *snapshot.Snapshot
+}
+
+// Mismatch describes a cluster that evidently is another environment.
+type Mismatch struct{ Problem, Remedy string }
+
+// CheckOrigin returns nil unless the evidence fits another environment, and does not fit this one.
+// The evidence is the controllers that the cluster's resources name, or else the name of the context.
+func (e *Environment) CheckOrigin(origin Origin) *Mismatch {
+	if e.Name == "" {
+		return nil
+	}
+	var fitting map[string]string
+	if e.repository != nil && origin.Mesh != nil && origin.Mesh.Running() {
+		fitting = fitByControllers(e.Name, e.repository.Controllers(), controllersIn(origin.Mesh))
+	}
+	if len(fitting) == 0 {
+		fitting = fitByContext(e.all.Environments(), origin.Context)
+	}
+	if len(fitting) == 0 || fitting[e.Name] != "" {
+		return nil
+	}
+	other := slices.Min(slices.Collect(maps.Keys(fitting)))
+	cluster := "The input's cluster"
+	remedy := fmt.Sprintf("Specify --environment %s, or read the cluster of %s.", other, e.Name)
+	if origin.Context != "" {
+		cluster = "Context " + origin.Context
+		remedy = fmt.Sprintf("Specify --environment %s, or select the cluster of %s with --environment %[2]s --context NAME.", other, e.Name)
+	}
+	return &Mismatch{fmt.Sprintf("%s appears to be environment %s, not %s, because %s.", cluster, other, e.Name, fitting[other]), remedy}
+}
+
+func controllersIn(mesh *snapshot.Snapshot) []result.Ref {
+	found := map[result.Ref]bool{}
+	for _, table := range mesh.Tables() {
+		for object := range table.All() {
+			if manager := object.ManagedBy; manager != nil {
+				found[*manager] = true
+			}
+		}
+	}
+	return slices.Collect(maps.Keys(found))
+}
+
+// fitByControllers returns the environments that a cluster fits, with the reason. Only a controller that tells an environment
+// apart from the selected one counts. The selected environment fits if no other one has a better claim.
+func fitByControllers(selected string, byEnvironment map[string][]result.Ref, inCluster []result.Ref) map[string]string {
+	distinguishing := func(environment, other string) string {
+		for _, controller := range byEnvironment[environment] {
+			if hasController(inCluster, controller) && !hasController(byEnvironment[other], controller) {
+				return reconciler.Describe(&controller) + " deploys its resources"
+			}
+		}
+		return ""
+	}
+	if len(byEnvironment[selected]) == 0 {
+		return nil
+	}
+	fitting := map[string]string{}
+	ownReason := ""
+	isAmbiguous := false
+	for other := range byEnvironment {
+		own := distinguishing(selected, other)
+		theirs := distinguishing(other, selected)
+		switch {
+		case other == selected:
+		case own != "":
+			ownReason = own
+		case theirs != "":
+			fitting[other] = theirs
+		default:
+			isAmbiguous = true
+		}
+	}
+	if len(fitting) == 0 && ownReason != "" && !isAmbiguous {
+		fitting[selected] = ownReason
+	}
+	return fitting
+}
+
+// hasController ignores a missing namespace, because Argo CD's labels usually omit that of the Application.
+func hasController(list []result.Ref, wanted result.Ref) bool {
+	return slices.ContainsFunc(list, func(ref result.Ref) bool {
+		isInNamespace := ref.Namespace == wanted.Namespace || ref.Namespace == "" || wanted.Namespace == ""
+		return ref.Kind == wanted.Kind && ref.Name == wanted.Name && isInNamespace
+	})
+}
+
+// fitByContext returns the environments whose words are all in the name of a context.
+func fitByContext(environments []string, contextName string) map[string]string {
+	inContext := wordsOf(contextName)
+	isAbsent := func(word string) bool { return !slices.Contains(inContext, word) }
+	fitting := map[string]string{}
+	for _, name := range environments {
+		isGeneric := name == "default" // k3s and OpenShift have this word in their contexts
+		if words := wordsOf(name); len(words) > 0 && !isGeneric && !slices.ContainsFunc(words, isAbsent) {
+			fitting[name] = "of its name"
+		}
+	}
+	return fitting
+}
+
+var (
+	wordPattern = regexp.MustCompile(`\pL+|\d+`)
+	synonyms    = map[string]string{"production": "prod", "prd": "prod", "stage": "staging", "stg": "staging", "development": "dev"}
+)
+
+func wordsOf(name string) (words []string) {
+	for _, word := range wordPattern.FindAllString(strings.ToLower(name), -1) {
+		words = append(words, cmp.Or(synonyms[word], word))
+	}
+	return words
+}

@@ -1,0 +1,84 @@
+package plugin
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/mesh-audit/mesh-audit/audit/input"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
+	"github.com/mesh-audit/mesh-audit/internal/command/update"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+// openTarget opens the repository of --update, and checks that the data belongs to the environment that it changes.
+func (f *suggestFlags) openTarget(ctx context.Context, g *global, in *input.Mesh) (*delivery.Repository, error) {
+	request := f.updateInput(g, in)
+	repository, err := update.Open(ctx, f.target, request, f.AddOnly)
+	if err != nil {
+		return nil, err
+	}
+	f.environment, err = update.EnvironmentOf(repository, request)
+	if err != nil {
+		return nil, err
+	}
+	origin := f.origin(g)
+	isSnapshotOfSettings := g.sources.On != "" && !g.sources.Cluster && !f.input.flags.Changed("on")
+	if !isSnapshotOfSettings {
+		origin.Mesh = cmp.Or(f.deployed, in.Snapshot)
+	}
+	err = f.refuseOrWarn(g, f.environment.CheckOrigin(origin))
+	if err != nil || f.environment.Name == g.sources.Environment || f.DeclaredOnly {
+		return repository, err
+	}
+	// Only the target selects this environment, but its check will read the saved traffic too.
+	f.Traffic, err = f.environment.WithSavedTraffic(f.Traffic)
+	return repository, err
+}
+
+func (f *suggestFlags) origin(g *global) update.Origin {
+	return update.Origin{Context: cmp.Or(g.context, f.traffic.server.context)}
+}
+
+// checkSavedFile keeps --save-traffic from adding another cluster's traffic to the file of an environment.
+func (f *suggestFlags) checkSavedFile(g *global) error {
+	if f.saveTraffic == "" || !f.input.usesSettings(g) {
+		return nil
+	}
+	environment, err := update.EnvironmentWithTraffic(g.settingsFile, f.saveTraffic)
+	if environment != nil {
+		err = f.refuseOrWarn(g, environment.CheckOrigin(f.origin(g)))
+	}
+	if err != nil {
+		return usageError("--save-traffic: %w", err)
+	}
+	return nil
+}
+
+// refuseOrWarn handles the sign that a cluster is another environment, if there is one.
+func (f *suggestFlags) refuseOrWarn(g *global, mismatch *update.Mismatch) error {
+	if mismatch == nil {
+		return nil
+	}
+	if f.input.flags.Changed("environment") && f.input.flags.Changed("context") {
+		g.notef("warning: %s", mismatch.Problem)
+		return nil
+	}
+	return &update.Incomplete{Reason: mismatch.Problem + " " + mismatch.Remedy}
+}
+
+// supplyCheck saves the traffic data for the check of what --update has written, and says what that check still lacks.
+func (f *suggestFlags) supplyCheck(ctx context.Context, g *global, written *delivery.Update) error {
+	if f.AddOnly {
+		return nil
+	}
+	run := update.Run{Export: f.traffic.export, TrafficFiles: f.traffic.files, Version: version()}
+	notes, err := f.environment.SupplyCheck(ctx, written, run)
+	if !g.quiet {
+		p := textui.New(g.streams.ErrOut, g.width(), false)
+		for _, note := range notes {
+			p.Text(note.Text)
+			p.Indent().Indent().Code(note.Code)
+		}
+	}
+	return err
+}
