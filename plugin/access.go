@@ -118,8 +118,9 @@ func (f *accessFlags) run(ctx context.Context, g *global, service string) error 
 	r.Gaps = append(r.Gaps, gate.Limits(nil, in.Templates)...)
 	outcome := gate.Access(r)
 	if service != "" && !targets.matched && outcome == result.GatePassed {
-		return usageError("no Service or external host %s found%s%s",
+		err := usageError("no Service or external host %s found%s%s",
 			service, inNamespace(targets.namespace), didYouMean(service, targets.others))
+		return g.withArgumentHint(err, in.Snapshot, service)
 	}
 	access.Filter(r, f.only)
 	result.RenameCluster("", m.LocalName(), r)

@@ -51,6 +51,10 @@ func (g *global) restConfig() (*rest.Config, error) {
 
 // noCluster shows the ways out where the cluster cannot be read.
 func (g *global) noCluster(err error) error {
-	return unreadError(fmt.Errorf("%w\n%s", &unreadClusterError{err}, cmp.Or(g.withoutCluster,
+	hint := ""
+	if g.command != nil && !acceptsPaths(g.command) {
+		hint = g.argumentHint(nil, g.command.Flags().Args())
+	}
+	return unreadError(fmt.Errorf("%w\n%s", &unreadClusterError{err}, cmp.Or(hint, g.withoutCluster,
 		"To audit files instead, use -f FILE or -k DIR. To see an example, use --demo")))
 }

@@ -21,7 +21,14 @@ func (g *global) followKubectl(cmd *cobra.Command) {
 		flags.BoolP("all-namespaces", "A", false, allNamespacesUsage(cmd))
 	}
 	if validate := cmd.Args; validate != nil {
-		cmd.Args = func(cmd *cobra.Command, args []string) error { return validate(cmd, joinTypeAndName(cmd, args)) }
+		cmd.Args = func(cmd *cobra.Command, args []string) error {
+			g.command = cmd
+			err := validate(cmd, joinTypeAndName(cmd, args))
+			if acceptsPaths(cmd) {
+				return err
+			}
+			return g.rejectArguments(err, args)
+		}
 	}
 	if run := cmd.RunE; run != nil {
 		cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -33,6 +40,9 @@ func (g *global) followKubectl(cmd *cobra.Command) {
 		}
 	}
 }
+
+// acceptsPaths reports whether the arguments of a command can be files.
+func acceptsPaths(cmd *cobra.Command) bool { return cmd.Name() == "diff" || cmd.Name() == "test" }
 
 func allNamespacesUsage(cmd *cobra.Command) string {
 	path := strings.Fields(cmd.CommandPath())

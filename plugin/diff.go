@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -46,7 +45,8 @@ Conditions for --fail-on:
   any           There is any difference.
   never         Never matches. Use it to report differences without failing.
 
-With --traffic, the lost condition ignores the requests that the data shows to be unused. A request
+With --traffic or the traffic setting, the lost condition ignores the requests that the data shows
+to be unused, unless the setting's data has expired. A request
 still fails if it was observed, if its client names the host, or if no proxy would have recorded it.
 The file can be a Prometheus query result, a Kiali graph, access logs (kubectl logs --prefix) or
 NAMESPACE,WORKLOAD,HOST lines. If it has methods and paths, diff checks those requests.
@@ -220,9 +220,6 @@ func (f *diffFlags) report(cmd *cobra.Command, g *global, args []string, outcome
 	xdsType, _ := xdsTypeOf(f.xdsType) // checked by validate
 	all.Diff = outcome.Report(func(d *result.Diff) *result.Diff { return report.OnlyType(d, xdsType) })
 	all.Context = g.context
-	if f.traffic.ageWarning != "" {
-		all.Warnings = append(slices.Clip(all.Warnings), result.Warning{Text: f.traffic.ageWarning})
-	}
 	err := f.print(g, g.streams.Out, f.output, all)
 	if err == nil && f.reportDir != "" {
 		err = f.writeReportDir(g, all, outcome.Checks)

@@ -88,6 +88,9 @@ func (f *diffFlags) analyze(ctx context.Context, g *global, o verdict.Options, r
 	if err != nil {
 		return nil, err
 	}
+	if f.traffic.ageWarning != "" && len(d.Calls) > 0 { // otherwise, the data decides nothing
+		d.Warnings = append(d.Warnings, result.Warning{Text: f.traffic.ageWarning})
+	}
 	return d, f.envoy.finish(g, &d.Gaps)
 }
 

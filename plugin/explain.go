@@ -260,6 +260,12 @@ func (o *explainOptions) run(ctx context.Context, g *global, arguments []string)
 	if o.dumpLacks != "" {
 		return unreadError(fmt.Errorf("%s: the dump contains no %s. Save the full output of /config_dump?include_eds", o.configDump, o.dumpLacks))
 	}
+	if args == 2 && o.resource == "" {
+		err = o.resolveTarget(g, m, p.Namespace, arguments[1])
+		if err != nil {
+			return err
+		}
+	}
 	answer := &explain.Answer{}
 	switch {
 	case args == 1:

@@ -38,6 +38,9 @@ func (v *demoValue) Set(value string) error {
 
 // flagError adds the closest flag name and a pointer to the help to an error from flag parsing.
 func flagError(cmd *cobra.Command, err error) error {
+	if words := cmd.Flags().Args(); len(words) > 0 && cmd.HasSubCommands() { // the flag might belong to the intended command
+		return knownCommand(cmd, words)
+	}
 	hint := ""
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		var names []string

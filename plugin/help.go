@@ -23,6 +23,7 @@ type section struct {
 var sections = []section{
 	{"Manifest flags", true, []string{
 		"exclude", "inject", "values", "chart-dir", "var", "destination", "helmfile-environment", "allow-network", "known-host", "environment",
+		"render", "base",
 	}},
 	{"Control plane flags (override the values found in the input)", true, []string{
 		"istio-version", "revision", "mesh-config", "set-env", "jwks-bytes",
@@ -32,7 +33,18 @@ var sections = []section{
 	{"Cluster access flags", true, []string{"only-namespace", "timeout", "qps", "burst", "chunk-size", "api-stats"}},
 	{"Prometheus flags", false, []string{"prometheus-selector", "prometheus-config"}},
 	{"Lint flags", false, []string{"lint-budget", "lint-rule", "lint-severity", "lint-skip"}},
-	{"Less common flags", false, []string{"show", "settings-from", "prune", "envoy"}},
+	{"Less common flags", false, []string{"show", "settings-from", "prune", "envoy", "all-namespaces"}},
+}
+
+// mainSections group the main flags of a command by job. They take precedence over sections.
+var mainSections = map[string][]section{
+	"diff": {{"Comparison flags", false, []string{"base", "head", "on", "delete"}}},
+	"suggest": {
+		{"Traffic flags", false, []string{"prometheus", "traffic", "save-traffic", "declared-only", "print-query", "pushes"}},
+		{"Flags for writing Sidecars", false, []string{"update", "per", "exact", "canary", "top"}},
+		{"Flags for checking Sidecars", false, []string{"check", "proxy-logs", "add-only"}},
+		{"Ambient mode flags", false, []string{"ambient"}},
+	},
 }
 
 // alwaysDescribed are the flags of sections that the short help describes too, because most repositories need them.
@@ -77,7 +89,7 @@ func (g *global) help(cmd *cobra.Command, _ []string) {
 		}
 		p.Shell(strings.Join(examples, "\n\n"))
 	}
-	flags := cmd.LocalNonPersistentFlags()
+	flags := printMainSections(p, cmd)
 	printFlags(p, "Flags", flags, func(name string) bool {
 		return name != "help" && sectionOf(name).title == "" || !g.verbose && slices.Contains(alwaysDescribed, name)
 	})
@@ -107,9 +119,30 @@ func (g *global) help(cmd *cobra.Command, _ []string) {
 	p.Paragraph(`Run "kubectl mesh-audit options" for global flags, such as -n and --context.`)
 }
 
+// printMainSections returns the flags that it has not printed.
+func printMainSections(p *textui.Printer, cmd *cobra.Command) *pflag.FlagSet {
+	flags := cmd.LocalNonPersistentFlags()
+	var printed []string
+	for _, s := range mainSections[cmd.Name()] {
+		printFlags(p, s.title, flags, func(name string) bool { return slices.Contains(s.flags, name) })
+		printed = append(printed, s.flags...)
+	}
+	rest := pflag.NewFlagSet(cmd.Name(), pflag.ContinueOnError)
+	flags.VisitAll(func(f *pflag.Flag) {
+		if !slices.Contains(printed, f.Name) {
+			rest.AddFlag(f)
+		}
+	})
+	return rest
+}
+
 func printCommands(p *textui.Printer, parent *cobra.Command, group *cobra.Group) {
 	var list *textui.Printer
-	for _, cmd := range parent.Commands() {
+	position := func(cmd *cobra.Command) int {
+		return slices.IndexFunc(allSubcommands(), func(sub subcommand) bool { return sub.name == cmd.Name() })
+	}
+	byPosition := func(a, b *cobra.Command) int { return position(a) - position(b) }
+	for _, cmd := range slices.SortedStableFunc(slices.Values(parent.Commands()), byPosition) {
 		if cmd.GroupID != group.ID || !cmd.IsAvailableCommand() {
 			continue
 		}

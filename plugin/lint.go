@@ -96,6 +96,9 @@ func newLintCommand(g *global) *cobra.Command {
 			if f.list {
 				return listRules(g, f.output)
 			}
+			if len(args) > 0 && lint.Lookup(args[0]) == nil {
+				return g.rejectArguments(usageError("%s", unknownRule(args[0])), args)
+			}
 			if len(args) > 0 && !f.input.Files() && f.input.Demo == "" {
 				return explainRule(g, args)
 			}
@@ -133,14 +136,10 @@ func newLintCommand(g *global) *cobra.Command {
 }
 
 func explainRule(g *global, args []string) error {
-	rule := lint.Lookup(args[0])
-	switch {
-	case len(args) > 1:
+	if len(args) > 1 {
 		return usageError("lint accepts at most one rule, got %d arguments. To specify files, use -f", len(args))
-	case rule == nil:
-		return usageError("%s", unknownRule(args[0]))
 	}
-	_, err := fmt.Fprint(g.streams.Out, rule.PageText())
+	_, err := fmt.Fprint(g.streams.Out, lint.Lookup(args[0]).PageText())
 	return err
 }
 

@@ -76,7 +76,7 @@ func (f *prometheusFlags) toOptions(g *global) (o prometheus.Options, err error)
 
 // use connects to the server and calls read. It does nothing without --prometheus.
 func (f *prometheusFlags) use(g *global, wanted prometheus.Metrics, read func(context.Context, *prometheus.Client) error) error {
-	if !f.cmd.Flags().Changed("prometheus") {
+	if f.cmd == nil || !f.cmd.Flags().Changed("prometheus") {
 		if f.selector+f.configFile != "" {
 			return usageError("--prometheus-selector and --prometheus-config require --prometheus")
 		}

@@ -103,7 +103,7 @@ func commandWithoutPaths(cmd *cobra.Command) string {
 // inputArguments returns the flags that select the mesh, for suggesting another command on the same input.
 func inputArguments(flags *pflag.FlagSet) string {
 	return shell.Join(flagArguments(flags, func(name string) bool {
-		common := []string{"filename", "recursive", "kustomize", "render", "demo", "on", "base", "namespace", "settings"}
+		common := []string{"filename", "recursive", "kustomize", "demo", "on", "namespace", "settings", "traffic"}
 		return slices.Contains(common, name) || sectionOf(name).input || isConnectionFlag(flags.Lookup(name))
 	})...)
 }
@@ -121,7 +121,7 @@ func flagArguments(flags *pflag.FlagSet, include func(name string) bool) (args [
 		for _, value := range values {
 			switch flag.NoOptDefVal {
 			case "":
-				args = append(args, "--"+flag.Name, value)
+				args = append(args, "--"+flag.Name, repeatedValue(flag, value))
 			case value:
 				args = append(args, "--"+flag.Name)
 			default:

@@ -43,8 +43,9 @@ const rootExample = `  # Show what the proxies of the current cluster receive (o
   # Find problems in the built-in demo mesh
   kubectl mesh-audit lint --demo
 
-  # Set up your repository, and check the changes on your branch
+  # Set up your repository, write its Sidecars, and check the changes on your branch
   kubectl mesh-audit init
+  kubectl mesh-audit suggest --prometheus auto --update .
   kubectl mesh-audit diff --base origin/main...HEAD`
 
 // Main runs the command line and returns the exit status.

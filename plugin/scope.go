@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"slices"
 	"strings"
 
@@ -17,12 +15,11 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
-	"github.com/mesh-audit/mesh-audit/internal/command/sizereport"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/load/idle"
-	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
-	"github.com/mesh-audit/mesh-audit/report"
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 )
 
 const scopeLong = `Show the configuration that istiod sends to each proxy, and its size.
@@ -44,6 +41,9 @@ On a cluster, a name is looked up in the namespace of the kubeconfig context fir
 
 const scopeExample = `  # Show every proxy in a directory of manifests
   kubectl mesh-audit scope -f manifests/ -R
+
+  # Show how many of their services the proxies use
+  kubectl mesh-audit scope --traffic demo --demo
 
   # Read manifests from standard input
   helm template shop ./chart | kubectl mesh-audit scope -f -
@@ -93,6 +93,7 @@ type scopeFlags struct {
 	resources bool
 	details   bool
 	server    prometheusFlags
+	traffic   trafficFlags // only its files
 }
 
 // scopeOptions are what a run needs.
@@ -101,6 +102,7 @@ type scopeOptions struct {
 	selection selection
 	// customResources are those of the manifests.
 	customResources []snapshot.Key
+	seen            *traffic.Seen // can be nil
 }
 
 func newScopeCommand(g *global) *cobra.Command {
@@ -123,6 +125,8 @@ func newScopeCommand(g *global) *cobra.Command {
 	}
 	f.input.add(g, cmd, true)
 	f.input.addOn(cmd)
+	f.input.describeNeeds = func(r *settings.Request) { r.NoSavedTraffic = f.traffic.specified() || !f.showsUsage() }
+	f.traffic.addFiles(cmd, "File with observed traffic, to show how many services the proxies use (repeatable)")
 	flags := cmd.Flags()
 	addOutputFlag(cmd, &f.output, "wide", "json", "yaml", "envoy", "html", "name")
 	flags.StringVar(&f.by, "by", "proxy", "Group the table by proxy, resource, service or namespace")
@@ -140,6 +144,11 @@ func newScopeCommand(g *global) *cobra.Command {
 	fixedCompletion(cmd, "by", scopeGroupings...)
 	fixedCompletion(cmd, "type", "listeners", "routes", "clusters", "endpoints", "names", "extensions", "workloads", "authorizations")
 	return cmd
+}
+
+// showsUsage reports whether the report depends on traffic data.
+func (f *scopeFlags) showsUsage() bool {
+	return f.since == "" && len(f.pushes) == 0 && f.output != "envoy" && f.output != "name"
 }
 
 var scopeGroupings = []string{"proxy", "resource", "service", "namespace"}
@@ -193,6 +202,8 @@ func (f *scopeFlags) toOptions(g *global, args []string) (*scopeOptions, error) 
 		return nil, usageError("-o name lists pods, and cannot be combined with --by, --type or --host")
 	case f.server.target != "" && (f.by != "proxy" || f.host != "" || f.output == "envoy"):
 		return nil, usageError("--prometheus cannot be combined with --by, --host or -o envoy")
+	case f.traffic.specified() && !f.showsUsage():
+		return nil, usageError("--traffic cannot be combined with --since, --pushes, -o envoy or -o name")
 	case f.xdsType != "" && len(args) == 0:
 		return nil, usageError("--type requires a pod or workload argument")
 	case f.xdsType+f.host != "" && (f.output == "html" || f.by != "proxy" || f.resources || f.details):
@@ -220,6 +231,11 @@ func (o *scopeOptions) run(ctx context.Context, g *global) error {
 		o.input.Idle = input.IdleAll
 	}
 	o.input.loaded = func(read *load.Result) { o.customResources = append(o.customResources, read.CustomResources...) }
+	seen, err := o.traffic.read(g)
+	if err != nil {
+		return err
+	}
+	o.seen = seen
 	in, err := o.input.mesh(ctx, g)
 	if err != nil {
 		return err
@@ -287,6 +303,9 @@ func (o *scopeOptions) report(g *global, in *input.Mesh) error {
 	if !o.selection.narrowed() {
 		a.Uncounted = idle.Uncounted(in.Snapshot, o.customResources)
 	}
+	if o.seen != nil && o.host == "" {
+		a.Usage = dependency.New(computed.Mesh(), o.seen).Usage(a)
+	}
 	if err := o.server.measureProxies(g, a.Proxies); err != nil {
 		return err
 	}
@@ -297,132 +316,4 @@ func (o *scopeOptions) report(g *global, in *input.Mesh) error {
 		return unreadError(fmt.Errorf("cannot write the report: %w", err))
 	}
 	return exitFor(gate.Mesh(false, a.Diagnostics, a.Gaps))
-}
-
-func (o *scopeOptions) print(g *global, computed *audit.Computation, snap *snapshot.Snapshot) error {
-	out, a := g.streams.Out, computed.Audit
-	table := g.textOptions(o.all)
-	table.Wide, table.InputFlags = o.output == "wide", inputArguments(o.input.flags)
-	table.Announced = g.context != "" || livecluster.IsSourceOf(snap)
-	table.FullTables = table.FullTables && os.Getenv("COLUMNS") == ""
-	if o.host != "" && !o.selection.narrowed() {
-		return o.printHost(g, computed, table)
-	}
-	data := report.DataOptions{Resources: o.resources, Details: o.details}
-	if o.output == "json" || o.output == "yaml" {
-		nameLocalCluster(a, o.resources || o.details)
-	}
-	switch o.output {
-	case "name":
-		return printPodNames(out, a.Proxies)
-	case "html":
-		sayUnread(g, a)
-		return sizereport.ScopeHTML(out, computed, o.input.describe(g, o.input.flags.Args()...))
-	case "json":
-		sayUnread(g, a)
-		return report.JSON(out, a, data)
-	case "yaml":
-		sayUnread(g, a)
-		return report.YAML(out, a, data)
-	}
-	switch {
-	case len(a.Proxies) == 0 && a.Mesh.Proxies > 0:
-		g.notef("%s.", noneOf(&o.selection.Selection, a.Mesh.Proxies))
-		return nil
-	case o.by == "resource":
-		return report.ScopeByResource(out, a, table)
-	case o.by == "namespace":
-		return report.ScopeByNamespace(out, a, table)
-	case o.by == "service":
-		return report.Fanout(out, a, table)
-	case o.selection.narrowed():
-		if err := o.selection.oneNamespace(a); err != nil {
-			return err
-		}
-		if len(a.Groups) > 1 {
-			g.notef("note: %d proxies match %s, with %d different configurations. Showing %s.", len(a.Proxies),
-				o.selection.asked, len(a.Groups), a.Proxies[0].Name)
-		}
-		p := &a.Proxies[0]
-		o.host = fullHost(computed.Mesh(), o.host)
-		absent := func() string { return absence(audit.WhyNot(snap, p.Namespace, p.QualifiedName(), o.host), o.host) }
-		options := report.ProxyOptions{
-			Type: o.xdsType, Host: o.host, Absent: absent, Wide: table.Wide, All: o.all, Color: table.Color, Width: table.Width,
-		}
-		if o.xdsType+o.host == "" && !table.Wide && !o.all {
-			if options.Summary = a.Costs; len(a.Proxies) > 1 {
-				options.Summary = audit.Costs(computed.Mesh(), audit.Selection{Cluster: p.Cluster, Namespace: p.Namespace, Pod: p.Name})
-			}
-		}
-		return report.Proxy(out, a, p, options)
-	}
-	return report.Scope(out, a, table)
-}
-
-// printPodNames prints the pods of proxies as kubectl get -o name does.
-func printPodNames(out io.Writer, proxies []result.Proxy) error {
-	for i := range proxies {
-		if _, err := fmt.Fprintln(out, "pod/"+report.Clean(proxies[i].Name)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (o *scopeOptions) printHost(g *global, computed *audit.Computation, table report.ScopeOptions) error {
-	h, err := findHost(g, computed.Mesh(), o.host)
-	if err != nil {
-		return err
-	}
-	h.Cost = computed.HostCost(h.Host)
-	h.Need = dependency.New(computed.Mesh(), nil).HostNeed(h)
-	write, isData := map[string]func(io.Writer, any) error{"json": report.DocumentJSON, "yaml": report.DocumentYAML}[o.output]
-	if isData || h.Cost == nil {
-		sayUnread(g, computed.Audit)
-	}
-	if isData {
-		result.RenameCluster("", computed.Mesh().LocalName(), h)
-		return write(g.streams.Out, h)
-	}
-	return report.ScopeOfHost(g.streams.Out, computed.Audit, h, table)
-}
-
-// fullHost expands NAME.NAMESPACE, and returns any other host unchanged.
-func fullHost(m *audit.Mesh, host string) string {
-	for _, view := range m.Views {
-		if full := host + ".svc." + view.Domain; len(view.ServicesByHost(host)) == 0 && len(view.ServicesByHost(full)) > 0 {
-			return full
-		}
-	}
-	return host
-}
-
-// absence words why a proxy is sent nothing for a host.
-func absence(why audit.Absence, host string) string {
-	switch {
-	case !why.Known && len(why.Alike) > 0:
-		return "The mesh has no host " + host + ". Did you mean " + strings.Join(why.Alike[:min(3, len(why.Alike))], " or ") + "?"
-	case !why.Known:
-		return "The mesh has no host " + host + ": no Service or ServiceEntry defines it."
-	case len(why.Reasons) == 0:
-		return "This host is visible to the proxy, but the proxy receives no xDS resources of the selected type for it."
-	}
-	texts := make([]string, 0, len(why.Reasons))
-	for _, r := range why.Reasons {
-		texts = append(texts, report.ReasonText(r))
-	}
-	return "Cause: " + strings.Join(texts, "; ") + "."
-}
-
-// sayUnread tells people, too, why the exit status will be 3.
-func sayUnread(g *global, a *result.Audit) {
-	for _, gap := range a.Gaps {
-		if gap.Kind == result.Unread {
-			sayGap(g, gap)
-		}
-	}
-}
-
-func sayGap(g *global, gap result.Gap) {
-	fmt.Fprintln(g.streams.ErrOut, report.Clean(report.GapText(gap)))
 }

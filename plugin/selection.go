@@ -67,7 +67,7 @@ func (s *selection) ask(name string) (err error) {
 		return usageError("%q: specify a cluster ID after the @", name)
 	}
 	if s.candidates, err = candidatesFor(bare, s.Selection); err != nil {
-		return err
+		return s.global.withArgumentHint(err, nil, name)
 	}
 	s.asked, s.Selection = name, s.candidates[0].Selection
 	return nil
@@ -167,6 +167,9 @@ func (s *selection) others(snap *snapshot.Snapshot) error {
 	}
 	if err := s.withoutProxy(snap.OfCluster(s.Cluster), c); err != nil {
 		return err
+	}
+	if hint := s.global.argumentHint(snap, []string{s.asked}); hint != "" {
+		return usageError("no proxy matches %s. %s", s.asked, hint)
 	}
 	where := "the mesh"
 	if s.Namespace != "" {

@@ -7,17 +7,18 @@ type subcommand struct {
 	build       func(*global) *cobra.Command
 }
 
+// allSubcommands returns the commands in the order of the help.
 func allSubcommands() []subcommand {
 	return []subcommand{
 		{"scope", "answer", newScopeCommand},
+		{"suggest", "answer", newSuggestCommand},
+		{"diff", "answer", newDiffCommand},
 		{"lint", "answer", newLintCommand},
 		{"explain", "answer", newExplainCommand},
 		{"access", "answer", newAccessCommand},
-		{"diff", "answer", newDiffCommand},
 		{"test", "answer", newTestCommand},
 		{"verify", "answer", newVerifyCommand},
 		{"capacity", "answer", newCapacityCommand},
-		{"suggest", "answer", newSuggestCommand},
 		{"snapshot", "input", newSnapshotCommand},
 		{"complete", "input", newCompleteCommand},
 		{"init", "plugin", newInitCommand},

@@ -70,8 +70,11 @@ const suggestExample = `  # Try it on the demo mesh, which includes traffic data
   # Find Prometheus in the cluster, and rank the changes that its traffic data allows
   kubectl mesh-audit suggest --prometheus auto
 
-  # Create or regenerate a file of Sidecars, and save the traffic data for CI
-  kubectl mesh-audit suggest --prometheus auto --update sidecars.yaml --save-traffic traffic.json
+  # Create or regenerate a file of Sidecars
+  kubectl mesh-audit suggest --prometheus auto --update sidecars.yaml
+
+  # After init, write the Sidecars into the repository, with the traffic data for its check
+  kubectl mesh-audit suggest --prometheus auto --update .
 
   # Rank the changes by the push traffic that they save
   kubectl mesh-audit suggest --prometheus auto --pushes istiod.log

@@ -31,6 +31,10 @@ func (f *suggestFlags) commands(cmd *cobra.Command, g *global, in *input.Mesh) s
 		Diff:          repeatAs(cmd, "diff", "namespace", "all", "pushes"), Apply: g.withConnection("kubectl apply"),
 	}
 	c.SuggestAnywhere = repeatFlags(cmd, cmd.Name(), sharedWith(cmd.Name(), outputFlags), absoluteValue)
+	c.Check = repeatAs(cmd, cmd.Name(), slices.Concat(outputFlags, proposalFlags)...) + " --check"
+	if !f.traffic.specified() && g.sources.HasTraffic() && !f.Traffic.End().IsZero() { // the saved data will expire
+		c.Check += " --prometheus auto"
+	}
 	if !c.Canary && !c.Demo && f.update == "" {
 		input := f.updateInput(g, in)
 		c.Directory = input.Directory()
@@ -85,6 +89,9 @@ func generatedFile(in *input.Mesh) string {
 
 // outputFlags choose what suggest does with its proposals.
 var outputFlags = []string{"check", "declared-only", "update", "add-only"}
+
+// proposalFlags select or rank the proposals, so they do not apply to --check.
+var proposalFlags = []string{"per", "exact", "canary", "top", "pushes"}
 
 // repeatCommand returns a command line for the same proposals, without the flags that choose the output.
 func repeatCommand(cmd *cobra.Command) string {

@@ -33,9 +33,13 @@ type trafficFlags struct {
 }
 
 func (f *trafficFlags) add(cmd *cobra.Command, usage string) {
+	f.addFiles(cmd, usage)
+	f.server.add(cmd, "observed traffic")
+}
+
+func (f *trafficFlags) addFiles(cmd *cobra.Command, usage string) {
 	cmd.Flags().StringArrayVar(&f.files, "traffic", nil, usage)
 	_ = cmd.MarkFlagFilename("traffic", "json", "csv", "log")
-	f.server.add(cmd, "observed traffic")
 }
 
 func (f *trafficFlags) specified() bool { return len(f.files) > 0 || f.server.target != "" }

@@ -141,6 +141,28 @@ func accessTable(byTarget [][][]string, width int) [][]string {
 	if width == 0 {
 		return rows
 	}
+	lines := wrapCells(rows, accessWidths(rows, width)...)
+	if tableWidth(lines) <= width {
+		return lines
+	}
+	// Names and paths cannot wrap, so each destination becomes a heading above its rows.
+	for i := range rows {
+		rows[i] = slices.Clone(rows[i])
+		rows[i][0] = ""
+	}
+	widths := accessWidths(rows, width)
+	lines = [][]string{{"SERVICE"}, rows[0]}
+	for i, row := range slices.Concat(byTarget...) {
+		if row[0] != "" {
+			lines = append(lines, row[:1])
+		}
+		lines = append(lines, wrapCells(rows[i+1:i+2], widths...)...)
+	}
+	return lines
+}
+
+// accessWidths divides a width among the columns.
+func accessWidths(rows [][]string, width int) []int {
 	const gaps, narrowest = 6, 20
 	free, tls := width-gaps-columnWidth(rows, 0), columnWidth(rows, 3)
 	if free-tls < 2*narrowest {
@@ -148,7 +170,17 @@ func accessTable(byTarget [][][]string, width int) [][]string {
 	}
 	free = max(free-tls, narrowest)
 	clients := min(columnWidth(rows, 1), max(free/2, free-columnWidth(rows, 2)))
-	return wrapCells(rows, 0, clients, free-clients, tls)
+	return []int{0, clients, free - clients, tls}
+}
+
+// tableWidth returns the width of the longest line that a table can have.
+func tableWidth(rows [][]string) int {
+	const gap = 2
+	width := -gap
+	for column := range rows[0] {
+		width += columnWidth(rows, column) + gap
+	}
+	return width
 }
 
 // mergeTargets merges the destinations that have the same rows, and counts them. The most common access comes first.

@@ -122,7 +122,7 @@ func (e *errWriter) markdownGaps(list []result.Gap) {
 
 // wrapLastColumn fits an indented table to a width, unless that is 0 or leaves too little room.
 func wrapLastColumn(rows [][]string, width int) [][]string {
-	const margin, gap, narrowest = 2, 2, 30
+	const margin, gap, narrowest = 2, 2, 15
 	widths, free := make([]int, len(rows[0])), width-margin
 	for i := range len(widths) - 1 {
 		free -= columnWidth(rows, i) + gap

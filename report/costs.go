@@ -24,10 +24,7 @@ func printHeadline(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 		w.Headline(textui.Warning, textui.Incomplete, incompleteText+".")
 	}
 	if len(a.Proxies) > 0 {
-		text := costtext.Headline(a.Mesh.Totals)
-		if n := a.MeanServices(); n > 0 { // an older saved report has no counts
-			text += " The average proxy receives " + withCommas(n) + " of " + count(a.Mesh.Services, "service.", "services.")
-		}
+		text := strings.TrimSpace(costtext.Headline(a.Mesh.Totals) + " " + costtext.Services(a))
 		if c := a.Costs; c != nil && c.Sidecars > 0 && !livecluster.IsUnread(a.Gaps, "Sidecar") {
 			text += " A Sidecar resource applies to " + withCommas(c.Scoped) + " of " + count(c.Sidecars, "sidecar.", "sidecars.")
 		}
@@ -74,7 +71,7 @@ func printResources(w *textui.Printer, title string, list []result.ResourceCost,
 	rows := [][]string{{title, "TOTAL", "SHARE", "WHY"}}
 	for i := range list {
 		r := &list[i]
-		rows = append(rows, []string{costtext.Name(r), bytesText(r.Total), costtext.Share(r.Total, total), r.Why})
+		rows = append(rows, []string{costtext.RankedName(list, i), bytesText(r.Total), costtext.Share(r.Total, total), r.Why})
 	}
 	if w.Blank(); len(list) > 0 {
 		printWrapped(w, rows, width)
@@ -96,6 +93,10 @@ func printOutsideMesh(w *textui.Printer, a *result.Audit) {
 
 func printLargest(w *textui.Printer, c *result.Costs, total int64, width int) {
 	printResources(w, "LARGEST RESOURCES", largest(c.Largest, resourceRows), total, width)
+	printTotalsByKind(w, c)
+}
+
+func printTotalsByKind(w *textui.Printer, c *result.Costs) {
 	text, subsets, bytes := costtext.ByKind(c), 0, int64(0)
 	for _, unused := range c.UnusedSubsets {
 		subsets, bytes = subsets+len(unused.Names), bytes+unused.Total
@@ -214,4 +215,7 @@ func printCommand(w *textui.Printer, label, command string, o ScopeOptions) {
 		label += "\n "
 	}
 	w.Code(label + " " + command)
+	if o.InputStep != "" {
+		w.Indent().Text(o.InputStep)
+	}
 }

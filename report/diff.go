@@ -38,10 +38,11 @@ func Diff(out io.Writer, d *result.Diff, o DiffOptions) error {
 		p.Headline(e.headline())
 	}
 	suggested := map[string]bool{}
-	for _, e := range detailed(environmentsOf(d)) {
+	for _, same := range describedOnce(detailed(environmentsOf(d)), o.All) {
+		e := same[0]
 		w := &diffWriter{Printer: p, o: o, view: viewOf(OnlyType(e.Diff, o.Type))}
 		if e.prefix != "" {
-			w.Printer = p.Section("Environment " + e.Environment)
+			w.Printer = p.Section(headingOf(same))
 		}
 		w.details(suggested)
 	}

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -58,16 +59,64 @@ func prefixOf(list []environment) string {
 	return namesOf(list) + ": "
 }
 
-// withSameResults groups the environments that have the same headline, failures and findings. Their sizes can differ.
+// withSameResults groups the environments that have the same causes, failures and findings. Their sizes and pod counts can differ.
 func withSameResults(list []environment) [][]environment {
 	if len(list) == 1 {
 		return [][]environment{list}
 	}
 	return groupBy(list, func(e environment) string {
 		m := &markdown{left: math.MaxInt}
-		m.results(e.Diff)
-		return Verdict(e.Diff) + m.text.String()
+		m.results(withoutPodCounts(e.Diff))
+		return string(e.Result) + verdictOf(m.view).label + m.text.String()
 	})
+}
+
+// withoutPodCounts also omits the names of traffic files, because each environment has its own.
+func withoutPodCounts(d *result.Diff) *result.Diff {
+	out := *d
+	out.PodsByClient = nil
+	out.Calls = mapped(d.Calls, func(c result.CallChange) result.CallChange {
+		c.Callers = min(c.Callers, 1)
+		c.KnownClients = mapped(c.KnownClients, func(known result.KnownClient) result.KnownClient {
+			if known.Object.Kind == "File" {
+				known.Object = result.Ref{Kind: "File"}
+			}
+			return known
+		})
+		return c
+	})
+	out.Findings.New = mapped(d.Findings.New, func(f result.Finding) result.Finding {
+		f.Proxies = min(f.Proxies, 1)
+		return f
+	})
+	return &out
+}
+
+// describedOnce groups the environments that one section of the text report describes. Besides their results, they share
+// the edits, the risks of the rollout and the limitations.
+func describedOnce(list []environment, all bool) (groups [][]environment) {
+	if all || len(list) == 1 {
+		return slices.Collect(slices.Chunk(list, 1))
+	}
+	for _, same := range withSameResults(list) {
+		groups = append(groups, groupBy(same, func(e environment) string {
+			m := &markdown{left: math.MaxInt}
+			m.open(e.Diff)
+			m.order()
+			concerns, _ := m.view.concerns()
+			edits := mapped(e.Inputs, func(in result.Input) string { return refText(in.Ref()) })
+			return fmt.Sprint(m.text.String(), edits, mapped(concerns, func(g result.Gap) string { return g.Text }))
+		})...)
+	}
+	return groups
+}
+
+// headingOf names the environments of a section, whose figures are those of the first.
+func headingOf(same []environment) string {
+	if len(same) == 1 {
+		return "Environment " + namesOf(same)
+	}
+	return "Environments " + namesOf(same) + " (figures for " + same[0].Environment + ")"
 }
 
 // annotationsOf returns the results and the lint findings of all environments.

@@ -36,8 +36,10 @@ func DiffMarkdown(out io.Writer, d *result.Diff) error {
 	groups := withSameResults(environments)
 	for i, same := range groups {
 		reserved := m.left - m.left/(len(groups)-i) // for the remaining environments
-		if m.left -= reserved; len(groups) > 1 {
-			m.add("\n### " + verb(len(same), "Environment ", "Environments ") + plain(namesOf(same)) + "\n")
+		m.left -= reserved
+		hasOtherFigures := slices.ContainsFunc(same[1:], func(e environment) bool { return Verdict(e.Diff) != Verdict(same[0].Diff) })
+		if len(groups) > 1 || hasOtherFigures {
+			m.add("\n### " + plain(headingOf(same)) + "\n")
 		}
 		m.results(same[0].Diff)
 		variants := groupBy(same, func(e environment) string {

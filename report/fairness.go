@@ -137,7 +137,7 @@ func levels(f *result.Fairness, all bool) part {
 const heaviest = 5
 
 func relist(f *result.Fairness, all bool) part {
-	p := part{title: "List requests at istiod startup", rows: [][]string{{"RESOURCE", "OBJECTS", "SEATS (<=1.33)", "SEATS (1.34+)"}}}
+	p := part{title: "List requests at istiod startup", rows: [][]string{{"RESOURCE", "OBJECTS", "SEATS <=1.33", "SEATS 1.34+"}}}
 	count, size := relistSeats(f, "", true)
 	for i, c := range f.Relist {
 		if all || i < heaviest {

@@ -63,6 +63,9 @@ func (o DataOptions) members(a *result.Audit) []member {
 	if len(a.Uncounted) > 0 {
 		out = append(out, list("uncounted", a.Uncounted, keep))
 	}
+	if a.Usage != nil {
+		out = append(out, member{name: "usage", value: a.Usage})
+	}
 	if a.Context != "" {
 		out = append(out, member{name: "context", value: a.Context})
 	}

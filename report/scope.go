@@ -15,8 +15,9 @@ import (
 // How many rows the default tables show: header, groups, services and gaps
 // together fit one screen.
 const (
-	groupRows  = 14
-	mergedRows = 8 // if there are more than groupRows
+	groupRows  = 8
+	mergedRows = 8  // if there are more than groupRows
+	wideRows   = 14 // replaces groupRows for -o wide, which merges no rows
 	gapRows    = 6
 	fanoutRows = 40
 )
@@ -33,6 +34,8 @@ type ScopeOptions struct {
 	FullTables bool
 	// InputFlags are the shell-quoted flags that selected the input. Suggested commands repeat them.
 	InputFlags string
+	// InputStep is what the user must do before a suggested command can read the input. It is usually empty.
+	InputStep string
 	// Announced is true if the caller has already stated which parts of a cluster were not read.
 	Announced bool
 }
@@ -45,32 +48,55 @@ func (o ScopeOptions) tableWidth() int {
 	return o.Width
 }
 
-// Scope summarizes a mesh: its totals, the largest resources, and what each workload receives.
+// Scope summarizes a mesh: its totals, the largest resources, what each workload receives, and the next command.
 func Scope(out io.Writer, a *result.Audit, o ScopeOptions) error {
 	w := textui.New(out, o.Width, o.Color)
 	printHeadline(w, a, o)
 	if len(a.Proxies) > 0 {
-		printAdvice(w, a, o)
-		if w.Blank(); a.Costs != nil {
-			printOutsideMesh(w, a)
-			printLargest(w, a.Costs, a.Mesh.Totals.Bytes, o.Width)
-		} else {
-			services(w, a, limit(o.All, resourceRows), o.tableWidth())
-		}
+		printCauses(w, a, o)
 	}
 	w.Blank()
 	groups(w, a, o)
 	printAmbientSizes(w, a)
-	if w.Blank(); len(a.Proxies) > 0 {
-		w.Text("For details, name a workload, or use --host HOST or --by resource, service or namespace.")
-	}
-	printCommand(w, "To check the mesh for problems, run:", "lint", o)
-	w.Blank()
-	if header(w, a); a.Mesh.Totals.MemoryBytes > 0 {
+	if a.Mesh.Totals.MemoryBytes > 0 {
 		w.Text(MemoryCaveat(&a.Mesh))
 	}
+	w.Blank()
+	if o.All || o.Wide || len(a.Proxies) == 0 {
+		header(w, a)
+	}
 	idle(w, a.Idle, o.All)
-	return finishScope(w, a, o)
+	printIncomplete(w, a.Diagnostics, nil, o.All)
+	printGaps(w, a.Gaps, o.All)
+	w.Blank()
+	if len(a.Proxies) > 0 {
+		w.Text("For details, name a workload, or use --host HOST, --by resource or --all.")
+		printAdvice(w, a, o)
+	}
+	if o.All || len(a.Idle) > 0 || !costtext.ScopingHelps(a.Proxies) {
+		printCommand(w, "To check the mesh for problems, run:", "lint", o)
+	}
+	return w.Err()
+}
+
+// printCauses writes the resources that cause the most configuration.
+func printCauses(w *textui.Printer, a *result.Audit, o ScopeOptions) {
+	// Below this width, each row takes two lines.
+	const comfortableWidth, narrowRows = 100, 3
+	w.Blank()
+	if a.Costs == nil {
+		services(w, a, limit(o.All, resourceRows), o.tableWidth())
+		return
+	}
+	rows := resourceRows
+	if !o.All && o.Width > 0 && o.Width < comfortableWidth {
+		rows = narrowRows
+	}
+	printOutsideMesh(w, a)
+	printResources(w, "LARGEST RESOURCES", largest(a.Costs.Largest, rows), a.Mesh.Totals.Bytes, o.Width)
+	if o.All {
+		printTotalsByKind(w, a.Costs)
+	}
 }
 
 func limit(all bool, n int) int {
@@ -263,7 +289,11 @@ func groups(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 	}
 	nameRows(all, o)
 	shown, unmerged := all, len(all)
-	if len(all) > limit(o.All, groupRows) {
+	most := groupRows
+	if o.Wide {
+		most = wideRows
+	}
+	if len(all) > limit(o.All, most) {
 		if !o.Wide {
 			all = mergeSimilar(all)
 		}
@@ -323,7 +353,7 @@ func groups(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 		fit(rows, o.Width, o.FullTables)
 	}
 	if w.Table(rows); len(all) < unmerged {
-		w.Text("Similar workloads share a row. +N counts other workloads or namespaces (use --all to list).")
+		w.Text("Similar workloads share a row. +N counts other workloads or namespaces.")
 	}
 	if rest := all[len(shown):]; len(rest) > 0 {
 		proxies, bytes := 0, int64(0)
@@ -369,13 +399,7 @@ func where(s string, o ScopeOptions) string {
 
 // fit omits the least important columns of the table of proxies, and then shortens names, until the table fits the width.
 func fit(rows [][]string, width int, keepNames bool) {
-	excess := func() int {
-		sum := -2 - width
-		for column := range rows[0] {
-			sum += columnWidth(rows, column) + 2
-		}
-		return sum
-	}
+	excess := func() int { return tableWidth(rows) - width }
 	for _, header := range []string{"ROUTES", "LISTENERS", "ENDPOINTS", "CLUSTERS", "ENVOY CLUSTERS", "SCOPE", "TOTAL"} {
 		column := slices.Index(rows[0], header)
 		if column < 0 || excess() <= 0 {

@@ -50,7 +50,11 @@ func services(w *textui.Printer, a *result.Audit, n, width int) {
 	if len(left) > 0 {
 		rows = append(rows, []string{"... " + withCommas(len(left)) + " more (--all)", "", "", "", bytesText(leftBytes), memoryCell(leftMemory)})
 	}
-	w.Table(append(rows, remainderRows(a)...))
+	var optional []string
+	if width > 0 {
+		optional = []string{"ADDRESSES"}
+	}
+	w.Table(append(rows, remainderRows(a)...), optional...)
 }
 
 // remainderRows tell of what no single service accounts for, and the sum of all.

@@ -29,6 +29,8 @@ type Audit struct {
 	ObjectsFormat int `json:"objectsFormat,omitempty"`
 	// Resources that can have more pods in a cluster than the totals include; set only by the scope command, for manifests.
 	Uncounted []Uncounted `json:"uncounted,omitempty"`
+	// How many of their services the proxies are known to use; set only by the scope command, with traffic data.
+	Usage *ServiceUsage `json:"usage,omitempty"`
 	// Skipped template files; diff reports those that the other side contains as resources.
 	Templates []Diagnostic `json:"-"`
 	// The kubeconfig context, if a live cluster was read.

@@ -65,7 +65,7 @@ func listSection(title, column string, items []string) htmlreport.Section {
 
 // withAmbientRow completes the ranking of changes.
 func withAmbientRow(ranking *htmlreport.Table, plan *migration.Plan) htmlreport.Section {
-	if plan == nil {
+	if !hasAmbientRow(plan) {
 		return ranking.Section(rankingNote)
 	}
 	cells, note := ambientRow(plan)

@@ -282,7 +282,7 @@ func withPushColumn(rows [][]string, r *suggest.Report) [][]string {
 		cell := "-"
 		switch {
 		case i == 0:
-			cell = "PUSHES"
+			cell = "PUSHES SAVED"
 		case i <= len(r.Ranking) && r.Ranking[i-1].Saving.PushBytesPerSecond > 0:
 			saved := r.Ranking[i-1].Saving.PushBytesPerSecond
 			cell = fmt.Sprintf("%s (%d%%)", rate(saved), 100*saved / *r.PushBytesPerSecond)

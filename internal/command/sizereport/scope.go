@@ -27,6 +27,9 @@ func ScopeHTML(w io.Writer, c *audit.Computation, input string) error {
 	if len(a.Proxies) > 0 {
 		page.Verdict.Text, page.Stats = costtext.Headline(a.Mesh.Totals), scopeStats(a)
 	}
+	if a.Usage != nil {
+		page.Verdict.Text += " " + costtext.Services(a)
+	}
 	blocking, limitations := htmlreport.Limitations(a.Diagnostics, a.Gaps)
 	if blocking.Tables[0].Len() > 0 {
 		page.Verdict.Style, page.Verdict.Label = textui.Warning, "INCOMPLETE:"
@@ -81,7 +84,7 @@ func largestResources(a *result.Audit) htmlreport.Section {
 	table := htmlreport.NewTable("Largest resources", "Resource", "Total", "Share", "Why")
 	for i := range a.Costs.Largest {
 		r := &a.Costs.Largest[i]
-		table.Add(htmlreport.Text(costtext.Name(r)), htmlreport.Bytes(r.Total),
+		table.Add(htmlreport.Text(costtext.RankedName(a.Costs.Largest, i)), htmlreport.Bytes(r.Total),
 			htmlreport.Number(r.Total, costtext.Share(r.Total, a.Mesh.Totals.Bytes)), htmlreport.Text(r.Why))
 	}
 	if !costtext.ScopingHelps(a.Proxies) {

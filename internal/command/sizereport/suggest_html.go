@@ -47,7 +47,8 @@ func SuggestHTML(w io.Writer, r *suggest.Report, command Commands, input string)
 		next.Listings = append(next.Listings, htmlreport.Listing{Title: logSettingText(s), Code: s.YAML})
 	}
 	blocking, limitations := htmlreport.Limitations(r.Diagnostics, r.Gaps)
-	ranking := htmlreport.NewTable("Changes by saving", "Change", "Configuration", "Proxy memory", "Memory per istiod pod", "Evidence")
+	ranking := htmlreport.NewTable("Changes by saving",
+		"Change", "Configuration saved", "Proxy memory saved", "Memory saved per istiod pod", "Evidence")
 	for _, c := range r.Ranking {
 		ranking.Add(htmlreport.Text(c.Name), htmlreport.Bytes(c.Saving.Bytes), memoryCell(c.Saving.ProxyMemory),
 			htmlreport.Number(c.Saving.IstiodMemory, memory(c.Saving)), htmlreport.Text(evidenceTexts[c.Evidence]))
@@ -60,6 +61,7 @@ func SuggestHTML(w io.Writer, r *suggest.Report, command Commands, input string)
 		levelSection(r), proposals, risks,
 		htmlreport.Section{Title: notesHeading, Findings: noteFindings(r)}, unused.Section(""), skipped.Section(""),
 		visibility(titles, meshes...), htmlreport.SizeChanges(sizeChanges(before.Audit, after.Audit)), next, limitations)
+	page.OmitEmptyColumns()
 	return page.Write(w)
 }
 
@@ -84,7 +86,8 @@ func riskAlert(r *suggest.Report) []htmlreport.Message {
 
 func proposalSections(r *suggest.Report) (proposals, risks htmlreport.Section, err error) {
 	table := htmlreport.NewTable("Proposed Sidecars",
-		"Sidecar", "Action", "Proxy memory", "Saving", "istiod memory", "Proxies", "Hosts", "Workloads without observed traffic")
+		"Sidecar", "Action", "Proxy memory saved", "Configuration saved", "istiod memory saved", "Proxies", "Hosts",
+		"Workloads without observed traffic")
 	outcomes := htmlreport.NewTable("Risks", "Sidecar", "Outcome", "Hosts", "Example")
 	omitted := htmlreport.NewTable("All hosts that the Sidecars would stop importing", "Sidecars", "Host", "Outcome")
 	omitted.Collapsed = true

@@ -29,6 +29,7 @@ type Commands struct {
 	Suggest, Apply  string
 	SuggestAnywhere string // Suggest with absolute paths
 	Diff            string // includes the manifests if Directory is set; it is then empty if the input has none
+	Check           string // finds the hosts that the Sidecars omit
 	Snapshot        string // empty if no step needs a snapshot
 	Scope           string // empty unless the saving can be confirmed in a cluster
 
@@ -185,12 +186,10 @@ func nextSteps(r *suggest.Report, c Commands) []textui.Note {
 		if len(r.AccessLogs) > 0 && !c.Canary {
 			steps = append(steps, textui.Note{Text: "Deploy the Telemetry setting that --update prints. In a rollback, remove it first."})
 		}
-		last := textui.Note{Text: "Run suggest --check daily, and add the alerts (see docs/after-rollout.md)."}
 		if c.Scope != "" {
-			last.Text += " To confirm the saving:"
-			last.Code = c.Scope + " --since " + SnapshotFile
+			steps = append(steps, textui.Note{Text: "Confirm the saving:", Code: c.Scope + " --since " + SnapshotFile})
 		}
-		steps = append(steps, last)
+		steps = append(steps, textui.Note{Text: "Check for missing hosts daily (see docs/after-rollout.md):", Code: c.Check})
 	}
 	for i := range steps {
 		steps[i].Label = fmt.Sprint(i+1, ".")

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/migration"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
@@ -156,11 +157,14 @@ func printLines(p *textui.Printer, heading string, lines []string, n int) {
 	}
 }
 
+// hasAmbientRow is false if the row would have no figure.
+func hasAmbientRow(plan *migration.Plan) bool { return plan != nil && plan.Memory.Saved != 0 }
+
 func (r *suggestPage) printRanking(p *textui.Printer) {
-	if len(r.Ranking) == 0 && r.Ambient == nil {
+	if len(r.Ranking) == 0 && !hasAmbientRow(r.Ambient) && (r.Ambient == nil || !r.all) {
 		return
 	}
-	rows := [][]string{{"CHANGE", "CONFIG", "PROXY MEMORY", "ISTIOD POD", "EVIDENCE"}}
+	rows := [][]string{{"CHANGE", "CONFIG SAVED", "PROXY MEMORY SAVED", "ISTIOD SAVED", "EVIDENCE"}}
 	for _, c := range r.Ranking[:min(max(r.rows, suggestRows/2), len(r.Ranking))] {
 		rows = append(rows, []string{
 			c.Name, textui.Bytes(c.Saving.Bytes), textui.Memory(c.Saving.ProxyMemory), memory(c.Saving), evidenceTexts[c.Evidence],
@@ -170,13 +174,13 @@ func (r *suggestPage) printRanking(p *textui.Printer) {
 	if len(r.Ranking) > 1 && r.all {
 		notes = append(notes, rankingNote)
 	}
-	if r.Ambient != nil {
+	if hasAmbientRow(r.Ambient) || r.Ambient != nil && r.all {
 		cells, note := ambientRow(r.Ambient)
 		rows = append(rows, cells)
 		notes = append(notes, note)
 	}
 	p.Blank()
-	p.Table(withPushColumn(rows, r.Report), "ISTIOD POD", "PROXY MEMORY")
+	p.Table(textui.WithoutEmptyColumns(withPushColumn(rows, r.Report)), "ISTIOD SAVED", "PROXY MEMORY SAVED")
 	for _, note := range notes {
 		p.Text(note)
 	}
@@ -186,7 +190,7 @@ func (r *suggestPage) printProposals(p *textui.Printer) {
 	if len(r.Proposals) == 0 {
 		return
 	}
-	rows := [][]string{{"SIDECAR", "ACTION", "CONFIG", "PROXY MEMORY", "PROXIES", "PER PROXY", "HOSTS"}}
+	rows := [][]string{{"SIDECAR", "ACTION", "CONFIG SAVED", "MEMORY SAVED", "PROXIES", "PER PROXY", "HOSTS"}}
 	for i := range r.Proposals {
 		s := &r.Proposals[i]
 		rows = append(rows, []string{
@@ -228,7 +232,7 @@ func silenceLines(r *suggest.Report) []string {
 		}
 	}
 	if silent := slices.Concat(cronJobs, others); len(silent) > 0 {
-		return []string{"No traffic seen from " + textui.Examples(silent, fewNames)}
+		return []string{"No traffic from " + textui.Examples(silent, fewNames)}
 	}
 	return nil
 }

@@ -50,6 +50,16 @@ func Name(r *result.ResourceCost) string {
 	return kind + " " + r.Object.Namespace + "/" + result.InCluster(r.Object.Name, r.Object.Cluster)
 }
 
+// RankedName is like Name, for a row of a ranking. It marks the remainder, which follows the rows of its kind whatever its size.
+func RankedName(list []result.ResourceCost, i int) string {
+	r := &list[i]
+	isSameKind := func(other result.ResourceCost) bool { return other.Object.Kind == r.Object.Kind }
+	if r.Namespaces == 0 || !slices.ContainsFunc(list[:i], isSameKind) {
+		return Name(r)
+	}
+	return strings.Replace(Kinds(r.Merged, r.Object.Kind), " ", " other ", 1)
+}
+
 // Share formats a percentage.
 func Share(part, total int64) string {
 	if part > 0 && 100*part < total {

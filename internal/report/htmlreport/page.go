@@ -9,6 +9,7 @@ import (
 	"encoding/base64"
 	"html/template"
 	"io"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -93,11 +94,8 @@ type Listing struct {
 // Add appends the sections that have content.
 func (p *Page) Add(sections ...Section) {
 	for _, s := range sections {
-		rows := 0
-		for _, t := range s.Tables {
-			rows += len(t.rows)
-		}
-		if rows+len(s.Charts)+len(s.Findings)+len(s.Groups)+len(s.Listings) > 0 {
+		s.Tables = slices.DeleteFunc(slices.Clone(s.Tables), func(t *Table) bool { return len(t.rows) == 0 })
+		if len(s.Tables)+len(s.Charts)+len(s.Findings)+len(s.Groups)+len(s.Listings) > 0 {
 			p.Sections = append(p.Sections, s)
 		}
 	}

@@ -3,6 +3,7 @@ package htmlreport
 import (
 	"html"
 	"html/template"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -54,6 +55,28 @@ func (t *Table) Add(cells ...Cell) {
 // Section returns a section that contains only the table.
 func (t *Table) Section(text string) Section {
 	return Section{Title: t.Title, Text: text, Tables: []*Table{t}}
+}
+
+// OmitEmptyColumns removes the columns without any value from the tables that have been added.
+func (p *Page) OmitEmptyColumns() {
+	for i := range p.Sections {
+		for _, t := range p.Sections[i].Tables {
+			t.omitEmptyColumns()
+		}
+	}
+}
+
+func (t *Table) omitEmptyColumns() {
+	for column := range slices.Backward(t.columns) {
+		hasValue := func(row []Cell) bool { return row[column].text != "" && row[column].text != "-" }
+		if slices.ContainsFunc(t.rows, hasValue) {
+			continue
+		}
+		t.columns = slices.Delete(t.columns, column, column+1)
+		for i := range t.rows {
+			t.rows[i] = slices.Delete(t.rows[i], column, column+1)
+		}
+	}
 }
 
 // HTML renders the head and body. A template action for each cell would take longer than the audit itself.

@@ -133,7 +133,20 @@ func (p *Printer) Table(rows [][]string, optional ...string) {
 	}
 }
 
+// WithoutEmptyColumns omits the columns that have only dashes below their header.
+func WithoutEmptyColumns(rows [][]string) [][]string {
+	for column := range slices.Backward(rows[0]) {
+		if !slices.ContainsFunc(rows[1:], func(row []string) bool { return row[column] != "-" }) {
+			rows = withoutColumn(rows, column)
+		}
+	}
+	return rows
+}
+
 func withoutColumn(rows [][]string, column int) (out [][]string) {
+	if column < 0 {
+		return rows
+	}
 	for _, row := range rows {
 		out = append(out, slices.Delete(slices.Clone(row), column, column+1))
 	}

@@ -1,0 +1,147 @@
+package plugin
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/command/sizereport"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
+	"github.com/mesh-audit/mesh-audit/report"
+)
+
+func (o *scopeOptions) print(g *global, computed *audit.Computation, snap *snapshot.Snapshot) error {
+	out, a := g.streams.Out, computed.Audit
+	table := g.textOptions(o.all)
+	table.Wide, table.InputFlags = o.output == "wide", inputArguments(o.input.flags)
+	if g.sources.ReadsStdin() {
+		table.InputStep = sizereport.SaveInput
+	}
+	table.Announced = g.context != "" || livecluster.IsSourceOf(snap)
+	table.FullTables = table.FullTables && os.Getenv("COLUMNS") == ""
+	if o.host != "" && !o.selection.narrowed() {
+		return o.printHost(g, computed, table)
+	}
+	data := report.DataOptions{Resources: o.resources, Details: o.details}
+	if o.output == "json" || o.output == "yaml" {
+		nameLocalCluster(a, o.resources || o.details)
+	}
+	switch o.output {
+	case "name":
+		return printPodNames(out, a.Proxies)
+	case "html":
+		sayUnread(g, a)
+		return sizereport.ScopeHTML(out, computed, o.input.describe(g, o.input.flags.Args()...))
+	case "json":
+		sayUnread(g, a)
+		return report.JSON(out, a, data)
+	case "yaml":
+		sayUnread(g, a)
+		return report.YAML(out, a, data)
+	}
+	switch {
+	case len(a.Proxies) == 0 && a.Mesh.Proxies > 0:
+		g.notef("%s.", noneOf(&o.selection.Selection, a.Mesh.Proxies))
+		return nil
+	case o.by == "resource":
+		return report.ScopeByResource(out, a, table)
+	case o.by == "namespace":
+		return report.ScopeByNamespace(out, a, table)
+	case o.by == "service":
+		return report.Fanout(out, a, table)
+	case o.selection.narrowed():
+		if err := o.selection.oneNamespace(a); err != nil {
+			return err
+		}
+		if len(a.Groups) > 1 {
+			g.notef("note: %d proxies match %s, with %d different configurations. Showing %s.", len(a.Proxies),
+				o.selection.asked, len(a.Groups), a.Proxies[0].Name)
+		}
+		p := &a.Proxies[0]
+		o.host = fullHost(computed.Mesh(), o.host)
+		absent := func() string { return absence(audit.WhyNot(snap, p.Namespace, p.QualifiedName(), o.host), o.host) }
+		options := report.ProxyOptions{
+			Type: o.xdsType, Host: o.host, Absent: absent, Wide: table.Wide, All: o.all, Color: table.Color, Width: table.Width,
+		}
+		if o.xdsType+o.host == "" && !table.Wide && !o.all {
+			if options.Summary = a.Costs; len(a.Proxies) > 1 {
+				options.Summary = audit.Costs(computed.Mesh(), audit.Selection{Cluster: p.Cluster, Namespace: p.Namespace, Pod: p.Name})
+			}
+		}
+		return report.Proxy(out, a, p, options)
+	}
+	return report.Scope(out, a, table)
+}
+
+// printPodNames prints the pods of proxies as kubectl get -o name does.
+func printPodNames(out io.Writer, proxies []result.Proxy) error {
+	for i := range proxies {
+		if _, err := fmt.Fprintln(out, "pod/"+report.Clean(proxies[i].Name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (o *scopeOptions) printHost(g *global, computed *audit.Computation, table report.ScopeOptions) error {
+	h, err := findHost(g, computed.Mesh(), o.host)
+	if err != nil {
+		return err
+	}
+	h.Cost = computed.HostCost(h.Host)
+	h.Need = dependency.New(computed.Mesh(), o.seen).HostNeed(h)
+	write, isData := map[string]func(io.Writer, any) error{"json": report.DocumentJSON, "yaml": report.DocumentYAML}[o.output]
+	if isData || h.Cost == nil {
+		sayUnread(g, computed.Audit)
+	}
+	if isData {
+		result.RenameCluster("", computed.Mesh().LocalName(), h)
+		return write(g.streams.Out, h)
+	}
+	return report.ScopeOfHost(g.streams.Out, computed.Audit, h, table)
+}
+
+// fullHost expands NAME.NAMESPACE, and returns any other host unchanged.
+func fullHost(m *audit.Mesh, host string) string {
+	for _, view := range m.Views {
+		if full := host + ".svc." + view.Domain; len(view.ServicesByHost(host)) == 0 && len(view.ServicesByHost(full)) > 0 {
+			return full
+		}
+	}
+	return host
+}
+
+// absence words why a proxy is sent nothing for a host.
+func absence(why audit.Absence, host string) string {
+	switch {
+	case !why.Known && len(why.Alike) > 0:
+		return "The mesh has no host " + host + ". Did you mean " + strings.Join(why.Alike[:min(3, len(why.Alike))], " or ") + "?"
+	case !why.Known:
+		return "The mesh has no host " + host + ": no Service or ServiceEntry defines it."
+	case len(why.Reasons) == 0:
+		return "This host is visible to the proxy, but the proxy receives no xDS resources of the selected type for it."
+	}
+	texts := make([]string, 0, len(why.Reasons))
+	for _, r := range why.Reasons {
+		texts = append(texts, report.ReasonText(r))
+	}
+	return "Cause: " + strings.Join(texts, "; ") + "."
+}
+
+// sayUnread tells people, too, why the exit status will be 3.
+func sayUnread(g *global, a *result.Audit) {
+	for _, gap := range a.Gaps {
+		if gap.Kind == result.Unread {
+			sayGap(g, gap)
+		}
+	}
+}
+
+func sayGap(g *global, gap result.Gap) {
+	fmt.Fprintln(g.streams.ErrOut, report.Clean(report.GapText(gap)))
+}
