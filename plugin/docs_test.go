@@ -91,10 +91,10 @@ func TestDocTranscripts(t *testing.T) {
 	}
 }
 
-// TestDocTranscriptsQuoted checks that the README quotes the first paragraphs of a real pull request comment.
+// TestDocTranscriptsQuoted checks that the manual quotes the first paragraphs of a real pull request comment.
 func TestDocTranscriptsQuoted(t *testing.T) {
 	t.Setenv("COLUMNS", "")
-	const file = "README.md"
+	const file = "docs/ci.md"
 	text := manualPages(t)[file]
 	m := docComment.FindStringSubmatch(text)
 	if m == nil {
