@@ -23,7 +23,7 @@ func valuesOf(t *testing.T, setting string, flags ...string) settings.Values {
 	g.config.AddFlags(cmd.Flags())
 	writeErr := os.WriteFile(settings.FileName, []byte("environments: {prod: {"+setting+"}}"), 0o600)
 	parseErr := cmd.Flags().Parse(append(flags, "--environment=prod"))
-	request, requestErr := f.request(t.Context(), cmd, g)
+	request, requestErr := f.request(t.Context(), g)
 	plan, err := settings.Open(t.Context(), request)
 	if err := errors.Join(writeErr, parseErr, requestErr, err); err != nil {
 		t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/command/livereport"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -39,4 +40,9 @@ func (g *global) printBeforeReport(write func(*textui.Printer)) {
 		g.progress.done()
 		fmt.Fprint(out, text.String())
 	}
+}
+
+// isFromCluster also recognizes the snapshot of a cluster whose pods could not be read.
+func isFromCluster(snap *snapshot.Snapshot) bool {
+	return livecluster.IsSourceOf(snap) || livecluster.IsUnread(snap.Gaps, "Pod")
 }

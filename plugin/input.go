@@ -215,7 +215,7 @@ func (f *inputFlags) bind(g *global) {
 	f.Loaded = func(read *load.Result) {
 		g.progress.done()
 		g.tell(read)
-		if read.Saved != nil && f.live && livecluster.IsSourceOf(read.Saved.Snapshot) {
+		if read.Saved != nil && f.live && isFromCluster(read.Saved.Snapshot) {
 			g.warnOfOmissions(read.Saved.Snapshot)
 		}
 		if f.loaded != nil {

@@ -128,7 +128,7 @@ func TestLiveEqualsFiles(t *testing.T) {
 	files = regexp.MustCompile(`  defined in .*\n`).ReplaceAllString(files, "") // A cluster has no file names.
 	files = strings.ReplaceAll(files, " --filename "+file, "")
 	table := func(s string) string { text, _, _ := strings.Cut(s, "\nLimitations"); return text }
-	if diff := cmp.Diff("Context: c\n"+table(files), table(live)); diff != "" {
+	if diff := cmp.Diff("Mesh: context c\n"+strings.SplitN(table(files), "\n", 2)[1], table(live)); diff != "" {
 		t.Errorf("-files +live:\n%s", diff)
 	}
 	for agent := range server.Agents {

@@ -9,17 +9,18 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/report/costtext"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 // How many rows the default tables show: header, groups, services and gaps
 // together fit one screen.
 const (
-	groupRows  = 8
-	mergedRows = 8  // if there are more than groupRows
-	wideRows   = 14 // replaces groupRows for -o wide, which merges no rows
-	gapRows    = 6
-	fanoutRows = 40
+	groupRows     = 8
+	mergedRows    = 8  // if there are more than groupRows
+	wideGroupRows = 14 // replaces groupRows for -o wide, which merges no rows
+	gapRows       = 6
+	fanoutRows    = 40
 )
 
 // ScopeOptions say how much the scope table shows.
@@ -291,7 +292,7 @@ func groups(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 	shown, unmerged := all, len(all)
 	most := groupRows
 	if o.Wide {
-		most = wideRows
+		most = wideGroupRows
 	}
 	if len(all) > limit(o.All, most) {
 		if !o.Wide {

@@ -135,7 +135,7 @@ func (tr *trafficReview) checkCoverage(c *coverage) error {
 	case !matches:
 		return errors.New("the traffic data does not match this mesh: it shows no traffic between the workloads and the hosts in the input")
 	// Cluster-wide data is fine for a repository that holds a part of the cluster, if it covers that part.
-	case len(unknown)-len(c.departed) > known && 2*known < len(tr.allClients()) && !tr.force:
+	case len(unknown)-len(c.departed) > known && !tr.coversMostClients(known) && !tr.force:
 		return fmt.Errorf("the traffic data does not match this mesh: %d of its %d clients are not in the input (%s). "+
 			"If the data is correct, specify --force", len(unknown), len(c.clients), examples(unknown))
 	case len(unknown) > 0 && tr.CheckOnly:
@@ -156,6 +156,12 @@ func (tr *trafficReview) checkCoverage(c *coverage) error {
 			examples(sortedKeys(c.unknownHosts)))
 	}
 	return nil
+}
+
+// coversMostClients also counts the proxies that were scraped without sending a request. Expired data need not cover any.
+func (tr *trafficReview) coversMostClients(withRequests int) bool {
+	scraped := slices.DeleteFunc(tr.sidecarClients(), func(c *client) bool { return c.coverage.Status != traffic.Observed })
+	return 2*max(withRequests, len(scraped)) >= len(tr.allClients()) || tr.traffic.Expired()
 }
 
 // examples joins the first few names and counts the rest.

@@ -48,6 +48,10 @@ func (e *Environment) saveTraffic(ctx context.Context, data *savedtraffic.File) 
 	if data.IsPartial {
 		return notSaved + "The data is incomplete.", nil
 	}
+	if variable := e.secrets.VariableIn(string(data.Bytes())); variable != "" {
+		return notSaved + "The data contains the value of ${" + variable + "}, which comes from a Secret. If that value can be committed, " +
+			"add --save-traffic " + e.own.TrafficFiles()[0].Name + ". Otherwise, accept the change with diff --accept.", nil
+	}
 	var obstacles []string
 	for _, file := range e.own.TrafficFiles() {
 		obstacle := e.obstacleToSaving(ctx, file)
