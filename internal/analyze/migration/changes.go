@@ -13,6 +13,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
+	"github.com/mesh-audit/mesh-audit/internal/load/generated"
 	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 )
 
@@ -66,15 +67,6 @@ func nested(value any, path ...string) object {
 	return object{path[0]: value}
 }
 
-func findMeta(snap *snapshot.Snapshot, key snapshot.Key) *snapshot.Meta {
-	for _, table := range snap.Tables() {
-		if meta := table.Find(key); meta != nil {
-			return meta
-		}
-	}
-	return nil
-}
-
 func freeName(preferred string, isTaken func(name string) bool) string {
 	preferred = policycopy.Shorten(preferred)
 	name := preferred
@@ -96,7 +88,7 @@ func (d *draft) newMeta(kind, namespace, name string) *snapshot.Meta {
 	meta := generatedMeta(snapshot.Key{Kind: kind, Namespace: namespace})
 	meta.Name = freeName(name, func(name string) bool {
 		key := snapshot.Key{Kind: kind, Namespace: namespace, Name: name}
-		existing := findMeta(d.snap, key)
+		existing := generated.FindMeta(d.snap, key)
 		return d.names[key] || existing != nil && !policycopy.IsGenerated(existing)
 	})
 	d.names[meta.Key()] = true
@@ -153,7 +145,7 @@ func (d *draft) create(step *Step, meta *snapshot.Meta, spec any) {
 		previous = d.snap.SpecOf(key)
 	}
 	wasDryRun := ""
-	if existing := findMeta(d.snap, key); existing != nil && !isPlanned {
+	if existing := generated.FindMeta(d.snap, key); existing != nil && !isPlanned {
 		wasDryRun = existing.Annotations[policycopy.DryRunAnnotation]
 	}
 	changesDryRun := wasDryRun != meta.Annotations[policycopy.DryRunAnnotation]

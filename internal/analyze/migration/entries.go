@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
+	"github.com/mesh-audit/mesh-audit/internal/load/generated"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
 
@@ -129,7 +130,7 @@ func (s *survey) isForeignGateway(routeNamespace string, ref gatewayv1.ParentRef
 // serviceEntries returns the Services with a standalone network endpoint group, a target group or another vendor's kind of route.
 func (s *survey) serviceEntries(network *dataplane.Network) (entries []publicEntry) {
 	for _, svc := range s.services {
-		row := findMeta(s.snap, inventory.KeyOf(svc.Ref))
+		row := generated.FindMeta(s.snap, inventory.KeyOf(svc.Ref))
 		hasEndpointGroup := row != nil && strings.Contains(row.Annotations["cloud.google.com/neg"], "exposed_ports")
 		if hasEndpointGroup || network.Inventory().IsForeignBackend(svc.Namespace, svc.Name) {
 			entries = append(entries, publicEntry{svc.Ref, svc, hasEndpointGroup})

@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
+	"github.com/mesh-audit/mesh-audit/internal/load/generated"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
@@ -260,7 +261,7 @@ func (d *draft) causeOf(c *result.CallChange, svc *service) result.Ref {
 		return d.needs[svc].Object
 	}
 	for _, why := range c.Why {
-		if meta := findMeta(d.snap, inventory.KeyOf(why.Object)); meta != nil && !policycopy.IsGenerated(meta) {
+		if meta := generated.FindMeta(d.snap, inventory.KeyOf(why.Object)); meta != nil && !policycopy.IsGenerated(meta) {
 			return why.Object
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/netpol"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
+	"github.com/mesh-audit/mesh-audit/internal/load/generated"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
 
@@ -252,7 +253,7 @@ func (d *draft) waypointClients(key snapshot.Key) (peers []networkPeer) {
 // connectWaypoint lets a waypoint accept tunnels from the clients of its Services, and reach its namespace, istiod and DNS.
 func (d *draft) connectWaypoint(step *Step, key snapshot.Key, view *mesh.View) {
 	const xdsPort, dnsPort = 15012, 53
-	if existing := findMeta(d.snap, key); existing != nil && !policycopy.IsGenerated(existing) {
+	if existing := generated.FindMeta(d.snap, key); existing != nil && !policycopy.IsGenerated(existing) {
 		return
 	}
 	spec := networkingv1.NetworkPolicySpec{PodSelector: *waypointPods(key).PodSelector}

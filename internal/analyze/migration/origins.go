@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
+	"github.com/mesh-audit/mesh-audit/internal/load/generated"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
@@ -22,7 +23,7 @@ func (o *Origin) setManager(manager *result.Ref) {
 
 // originOf returns where an existing resource is defined.
 func (s *survey) originOf(key snapshot.Key) (origin Origin) {
-	meta := findMeta(s.snap, key)
+	meta := generated.FindMeta(s.snap, key)
 	switch {
 	case meta == nil:
 		origin.Source = cmp.Or(s.workload(key), &workload{}).ref.Source
@@ -44,7 +45,7 @@ func (s *survey) originOf(key snapshot.Key) (origin Origin) {
 // placeOfEdit returns where --update would edit or delete a resource, which an earlier step of the plan may create.
 func (s *survey) placeOfEdit(target Resource, change delivery.Change) Origin {
 	key := target.key()
-	if s.workload(key) == nil && findMeta(s.snap, key) == nil {
+	if s.workload(key) == nil && generated.FindMeta(s.snap, key) == nil {
 		return s.placeOfAddition(target)
 	}
 	origin := s.originOf(key)

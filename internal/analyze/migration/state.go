@@ -12,9 +12,10 @@ import (
 	security "istio.io/api/security/v1beta1"
 
 	"github.com/mesh-audit/mesh-audit/audit/complete"
-	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/overlay"
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load/generated"
 	"github.com/mesh-audit/mesh-audit/internal/shared/uninject"
 )
 
@@ -103,20 +104,11 @@ func applyAndDelete(ctx context.Context, before *snapshot.Snapshot, step *Step) 
 	for _, resource := range step.Apply {
 		text.WriteString("---\n" + toJSON(resource) + "\n")
 	}
-	files, err := load.Bytes(ctx, generatedFile, text.Bytes(), "")
-	if err != nil {
-		return nil, err
-	}
-	for _, problem := range files.Diagnostics {
-		if problem.Blocking() {
-			return nil, errors.New(problem.Text)
-		}
-	}
-	options := overlay.Options{Overrides: before.Overrides}
+	var options overlay.Options
 	for _, target := range step.Delete {
 		options.Delete = append(options.Delete, target.key())
 	}
-	return overlay.Apply(before, files, options), nil
+	return generated.Apply(ctx, before, text.Bytes(), result.Source{File: generatedFile}, options)
 }
 
 // generatedFile is the source of the generated resources.
@@ -141,7 +133,7 @@ func (s *survey) applyPatch(state *snapshot.Snapshot, p Patch) error {
 		}
 		return nil
 	}
-	meta := findMeta(state, key)
+	meta := generated.FindMeta(state, key)
 	if meta == nil {
 		return errors.New("not found")
 	}
