@@ -60,9 +60,10 @@ func proxyCallers() map[string]proxyCaller {
 		"unmatched patch": {manifests: httpFilter("listener: {portNumber: 9}", processor, grpcService)},
 		"Lua comment":     filter(filters+"lua.v3.Lua", "inlineCode: 'function envoy_on_request(h) end -- "+call+"'", "", 0),
 
-		"authorizer": provider(custom, "envoyExtAuthzGrpc: {"+address+"}", "requests fail", 403),
-		"tracer":     provider(telemetry("tracing"), "opentelemetry: {"+address+"}", "telemetry is lost", 0),
-		"access log": provider(telemetry("accessLogging"), "envoyOtelAls: {"+address+"}", "telemetry is lost", 0),
+		"authorizer":      provider(custom, "envoyExtAuthzGrpc: {"+address+"}", "requests fail", 403),
+		"open authorizer": provider(custom, "envoyExtAuthzGrpc: {failOpen: true, "+address+"}", "the check is skipped", 0),
+		"tracer":          provider(telemetry("tracing"), "opentelemetry: {"+address+"}", "telemetry is lost", 0),
+		"access log":      provider(telemetry("accessLogging"), "envoyOtelAls: {"+address+"}", "telemetry is lost", 0),
 
 		"rate limit":      filter(rateLimit, quota+", failure_mode_deny: true", "requests fail with 500", 500),
 		"open rate limit": filter(rateLimit, quota, "the check is skipped", 0),
@@ -125,6 +126,9 @@ func TestCommandsAgreeOnCallouts(t *testing.T) {
 				want := caller
 				if hiddenBy == "gateway filter" && caller.keptByGatewayFilter {
 					want = proxyCaller{}
+				}
+				if name == "open authorizer" && (hiddenBy == "deletion" || hiddenBy == "discoverySelectors") {
+					want = proxyCallers()["authorizer"] // istiod denies all requests if it does not know the service
 				}
 				seen := filepath.Join(t.TempDir(), "seen.csv")
 				write(t, seen, "shop,store,store.shop.svc.cluster.local\n")
@@ -211,4 +215,26 @@ func (c proxyCaller) checkSuggestions(t *testing.T, hiddenBy, file, seen string)
 	if keeps != (c.effect != "") {
 		t.Errorf("suggest keeps the host: %t\n%+v\n%s", keeps, report.Notes, report.Proposals)
 	}
+}
+
+func TestCalloutsWithoutService(t *testing.T) {
+	const incomplete = 3
+	calling := func(cluster string) proxyCaller {
+		return proxyCaller{manifests: strings.ReplaceAll(proxyCallers()["open rate limit"].manifests, calledCluster, cluster)}
+	}
+	expect := func(base, head string, want int) {
+		t.Helper()
+		status, out, errs := run(t, "diff", base, head, "--fail-on", "lost")
+		if status != want || !strings.Contains(strings.Join(strings.Fields(out), " "), "the check is skipped") {
+			t.Errorf("status %d, want %d:\n%s%s", status, want, out, errs)
+		}
+	}
+	elsewhere := calling("outbound|8081||quota.elsewhere.svc.cluster.local")
+	expect(elsewhere.write(t, ""), elsewhere.write(t, "gateway filter"), incomplete)
+
+	added := calling("quota")
+	added.manifests += meshtest.Object("EnvoyFilter", "shop/cluster", "configPatches: [{applyTo: CLUSTER, patch: {operation: ADD, value: "+
+		"{name: quota, type: STRICT_DNS, http2_protocol_options: {}, load_assignment: {cluster_name: quota, endpoints: [{lb_endpoints: "+
+		"[{endpoint: {address: {socket_address: {address: "+calledHost+", port_value: 8081}}}}]}]}}}}]")
+	expect(added.write(t, ""), calling("quota").write(t, ""), plugin.ExitYes)
 }

@@ -83,8 +83,12 @@ func indexProviders(view *mesh.View) map[*meshconfig.MeshConfig_ExtensionProvide
 	providers := map[*meshconfig.MeshConfig_ExtensionProvider]*Callout{}
 	for _, config := range view.Config.GetExtensionProviders() {
 		c := ProviderOf(config)
-		if c.Effect == ListenersRejected && len(view.ServicesByHost(c.Host)) == 0 { // istiod then omits the tracer
+		switch {
+		case len(view.ServicesByHost(c.Host)) > 0:
+		case c.Effect == ListenersRejected: // istiod omits a tracer whose service it does not know
 			c.Effect = TelemetryLost
+		case c.Effect == CheckSkipped: // it replaces such an authorizer with a denial, whatever failOpen says
+			c.Effect = RequestsFail
 		}
 		if c.IsKnown(view) {
 			providers[config] = &c
