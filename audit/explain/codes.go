@@ -129,6 +129,12 @@ var codes = []result.Code{
 		Causes: []string{"an EnvoyFilter configures a rate limit"}, Runtime: "the request rate exceeds the limit",
 	},
 	{
+		Name: "RLSE", Status: "500", Title: "rate limit service error",
+		Means:   "The proxy could not reach its rate limit service, and the filter sets failure_mode_deny.",
+		Causes:  []string{"a Sidecar, exportTo or PILOT_FILTER_GATEWAY_CLUSTER_CONFIG hides the service from the proxy"},
+		Runtime: "the rate limit service is unavailable or too slow",
+	},
+	{
 		Name: "IH", Status: "400", Title: "invalid header", Means: "Envoy rejected the request because an x-envoy-* header has an invalid value.",
 		Runtime: "the client sent an invalid header",
 	},
