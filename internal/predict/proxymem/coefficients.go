@@ -13,7 +13,8 @@ var startModel = Model{
 	DownstreamTLS: {Fixed: 19484, PerWorker: 0, Stats: 0},
 	Route:         {Fixed: 8017, PerWorker: 0, Stats: 0},
 	Regex:         {Fixed: 6205, PerWorker: 0, Stats: 0},
-	LuaScript:     {Fixed: 90112, PerWorker: 90112, Stats: 0},
+	LuaScript:     {Fixed: 77285, PerWorker: 93387, Stats: 0},
+	LuaKB:         {Fixed: 8604, PerWorker: 5455, Stats: 0},
 }
 
 var replacementModel = Model{
@@ -22,4 +23,6 @@ var replacementModel = Model{
 	Endpoint:    {Fixed: 937, PerWorker: 0, Stats: 0},
 	Listener:    {Fixed: 12384, PerWorker: 471, Stats: 0},
 	ListenerKB:  {Fixed: 14324, PerWorker: 0, Stats: 0},
+	LuaScript:   {Fixed: 91280, PerWorker: 83171, Stats: 0},
+	LuaKB:       {Fixed: 0, PerWorker: 4608, Stats: 0},
 }

@@ -31,6 +31,8 @@ const (
 	Regex
 	LuaScript // has a Lua state on each worker and on the main thread
 	LuaKB
+	RouteLuaScript // the part of LuaScript that is in route configurations, which a mesh-wide change does not replace
+	RouteLuaKB
 	UnpricedFilter // has an unknown cost
 
 	Units // the number of units
@@ -84,6 +86,9 @@ func Count(xdsType string, resources []*result.Resource) (c Counts) {
 	switch xdsType {
 	case "cds":
 		c[Cluster] = float64(len(resources))
+	case "rds":
+		c[RouteLuaScript] = c[LuaScript]
+		c[RouteLuaKB] = c[LuaKB]
 	case "lds":
 		for _, listener := range resources {
 			c.addListener(listener)
@@ -130,8 +135,11 @@ func CountProxy(parts ...*result.Resources) Counts {
 // Estimate returns the memory of a proxy that has the counts.
 func Estimate(c *Counts, s Settings) result.ProxyMemory {
 	start := startModel.Bytes(c, s.Workers, s.Stats)
+	replaced := *c
+	replaced[LuaScript] -= c[RouteLuaScript]
+	replaced[LuaKB] -= c[RouteLuaKB]
 	return result.ProxyMemory{
-		StartBytes: start, PeakBytes: start + replacementModel.Bytes(c, s.Workers, s.Stats),
+		StartBytes: start, PeakBytes: start + replacementModel.Bytes(&replaced, s.Workers, s.Stats),
 		Workers: s.Workers, WorkersAssumed: s.WorkersAssumed, LimitBytes: s.Limit, LimitAssumed: s.LimitAssumed(),
 		UnpricedFilters: c[UnpricedFilter] > 0,
 	}
