@@ -112,7 +112,10 @@ func (p *teamPolicies) checkAccess(t *testing.T, objects repotest.Objects) *mesh
 }
 
 func checkMigration(t *testing.T, repo *repotest.Repository, policies *teamPolicies, fromSnapshot bool) {
-	const maxSteps = 12
+	maxSteps := 12
+	if repo.HasReleases() { // the edits of releases are commits of their own
+		maxSteps *= 2
+	}
 	first := repo.Render(t, repotest.Selected)
 	staging := repo.Render(t, "staging")
 	state := first
@@ -130,6 +133,11 @@ func checkMigration(t *testing.T, repo *repotest.Repository, policies *teamPolic
 			printed = string(stdoutOf(t, slices.Concat([]string{"suggest", "--ambient", "-o", "yaml"}, repo.Input)...))
 		}
 		status, stdout, stderr := run(t, args...)
+		checkSecretsAndProject(t, repo, first, stdout+stderr)
+		if step < maxSteps && maps.Equal(files, repo.Files(t)) && followRemedies(t, repo, stdout+stderr) {
+			state = repo.Render(t, repotest.Selected)
+			continue
+		}
 		if status != plugin.ExitOK || step == maxSteps {
 			t.Fatalf("step %d: exit code %d\n%s%s", step, status, stdout, stderr)
 		}

@@ -48,7 +48,12 @@ func checkUpdate(t *testing.T, repo *repotest.Repository, mode []string, fromSna
 		}
 	}
 	args := slices.Concat([]string{"suggest", "--traffic", savedAs(t, "calls.csv", []byte(repo.Traffic()))}, mode, input)
-	status, _, stderr := run(t, args...)
+	status, stdout, stderr := run(t, args...)
+	checkSecretsAndProject(t, repo, before, stdout+stderr)
+	if followRemedies(t, repo, stderr) {
+		status, stdout, stderr = run(t, args...)
+		checkSecretsAndProject(t, repo, before, stdout+stderr)
+	}
 	t.Logf("%q: exit code %d\n%s", args, status, stderr)
 	written := repo.Files(t)
 	after := repo.Render(t, repotest.Selected)
@@ -96,7 +101,7 @@ func checkUpdate(t *testing.T, repo *repotest.Repository, mode []string, fromSna
 
 func countSidecars(files map[string]string) (count int) {
 	for _, text := range files {
-		count += strings.Count(text, "kind: Sidecar")
+		count += strings.Count(text, "kind: Sidecar\n")
 	}
 	return count
 }

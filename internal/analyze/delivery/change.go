@@ -96,6 +96,8 @@ type Refusal struct {
 	SharedPath, SharedWith string
 	// Definition and Field are those of a Place. Both can be empty.
 	Definition, Field string
+
+	needsOnlyPermission bool // of an AppProject
 }
 
 func (c *Change) refuse(format string, args ...any) *Refusal {
@@ -130,6 +132,8 @@ type Place struct {
 	Deployer string
 	// Manager is that resource, or nil.
 	Manager *result.Ref
+	// NoPruning explains why Deployer does not delete the resources that a commit removes. It can be empty.
+	NoPruning string
 	// ListedIn is the kustomization that must list File, if it does not yet.
 	ListedIn string
 }
@@ -141,7 +145,9 @@ type method struct {
 	position position       // of the manifest to edit
 	patch    int            // the index of an inline patch in the kustomization
 	target   map[string]any // of a new patch
-	list     *file          // the kustomization that must list a new file; can be nil
+	// extendsEarlier allows adding the target to a patch of an earlier step, although a patch after that one might override it.
+	extendsEarlier bool
+	list           *file // the kustomization that must list a new file; can be nil
 }
 
 type methodKind int
@@ -164,6 +170,10 @@ type placement struct {
 	sharers  []*deployer
 	// application is set if existing is a Namespace that Argo CD derives from it.
 	application *object
+	// fallbacks are the other deployers that can take a new object.
+	fallbacks []*placement
+	// text is the manifest of a new object, with the annotations that its deployer needs.
+	text string
 }
 
 // Place returns where a change would be written, without rendering it. Prepare can still choose a patch instead, or refuse the change.

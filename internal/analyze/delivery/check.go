@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"k8s.io/apimachinery/pkg/util/sets"
 	kyaml "sigs.k8s.io/yaml"
 
+	"github.com/mesh-audit/mesh-audit/audit/fields"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
@@ -68,7 +68,9 @@ func (s *stage) newDeployers(v *view, rendered []*deployer, isNew map[string]boo
 		isDeployed := v.environment != "" || !isNew[d.key] && (v == s.input || !d.isAssumed())
 		if known[d.key] == 0 && isDeployed && d.Selected {
 			isNew[d.key] = true
-			empty := s.newDeployer(v, &render.Deployer{Controller: d.Controller, Destination: d.Destination, Selected: true, Root: d.Root})
+			empty := s.newDeployer(v, &render.Deployer{
+				Controller: d.Controller, Manifest: d.Manifest, Destination: d.Destination, Selected: true, Root: d.Root, NoPruning: d.NoPruning,
+			})
 			empty.isCounted = true
 			list = append(list, empty)
 		}
@@ -124,6 +126,14 @@ func (s *stage) pair(before, after []*deployer, byInput map[string][]*draft) (li
 	return list
 }
 
+// generalReader identifies the deployer that adoptNewReader has found, or returns "".
+func (s *stage) generalReader() string {
+	if s.general == nil || s.general.twin == nil {
+		return ""
+	}
+	return s.general.twin.key
+}
+
 // adoptNewReader finds the deployer of a new file or directory. Only the rendering shows which one reads it.
 // Any other reader belongs to another environment, unless it is only a directory that nothing refers to.
 func (s *stage) adoptNewReader(comparisons []*comparison) {
@@ -134,7 +144,7 @@ func (s *stage) adoptNewReader(comparisons []*comparison) {
 		isOfMesh := !s.inputHasRoots() || s.isInInput(c.before)
 		return isOfMesh && slices.ContainsFunc(c.placements, func(p *placement) bool { return p.deployer == s.general })
 	})
-	if len(readers) == 1 {
+	if len(readers) == 1 && (s.general.twin == nil || s.general.twin.key == readers[0].before.key) {
 		s.general.twin = readers[0].before
 	}
 	for _, c := range comparisons {
@@ -363,28 +373,8 @@ func changedContent(got, wanted map[string]any) (paths []string) {
 			}
 		}
 	}
-	return append(paths, changedFields("spec", got["spec"], wanted["spec"])...)
-}
-
-// changedFields returns the paths of the innermost fields that differ.
-func changedFields(at string, got, wanted any) (paths []string) {
-	if reflect.DeepEqual(got, wanted) {
-		return nil
-	}
-	switch got := got.(type) {
-	case map[string]any:
-		fields, _ := wanted.(map[string]any)
-		for key := range sets.KeySet(got).Union(sets.KeySet(fields)) {
-			paths = append(paths, changedFields(at+"."+key, got[key], fields[key])...)
-		}
-	case []any:
-		items, _ := wanted.([]any)
-		for i := range min(len(got), len(items)) {
-			paths = append(paths, changedFields(fmt.Sprintf("%s[%d]", at, i), got[i], items[i])...)
-		}
-	}
-	if len(paths) == 0 {
-		return []string{at}
+	for _, change := range fields.Changes("spec", wanted["spec"], got["spec"]) {
+		paths = append(paths, change.Path)
 	}
 	return paths
 }

@@ -138,7 +138,8 @@ func (t *Target) Open(ctx context.Context, o Options) (*Repository, error) {
 		t.Close()
 		return nil, err
 	}
-	return &Repository{Target: t, Warnings: sc.warnings, inventory: sc.inventory, placer: &placer{inventory: sc.inventory}}, nil
+	pl := &placer{inventory: sc.inventory, rankings: map[string][]*candidate{}}
+	return &Repository{Target: t, Warnings: sc.warnings, inventory: sc.inventory, placer: pl}, nil
 }
 
 // Close stops the rendering processes.

@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
@@ -19,6 +20,8 @@ type view struct {
 	environment string // empty unless it is an environment
 	options     render.Options
 	deployers   []*deployer
+	projects    []*object          // the AppProjects
+	tenants     map[string]tenants // by namespace
 }
 
 // root is a directory that is built, or a directory below it that takes new files.
@@ -42,6 +45,10 @@ type deployer struct {
 	isUnused   bool // see markUnused
 	// twin is the controller or enclosing kustomization that deploys this root, if a view did not show it. It can be nil.
 	twin *deployer
+	// parent deploys the controller. It can be nil.
+	parent         *deployer
+	foreignManager *result.Ref     // see findForeignManagers
+	decodedSpec    *controllerSpec // see spec
 
 	objects          []*object              // see workTree.objectsOf
 	directorySharers map[string][]*deployer // see inventory.sharersOfDirectory
@@ -74,6 +81,11 @@ func (w *workTree) render(ctx context.Context, v *view, staged *source.Staged) (
 		d.occurrence = occurrences[d.key]
 		occurrences[d.key]++
 		list = append(list, d)
+	}
+	for _, d := range list {
+		if d.Parent >= 0 {
+			d.parent = list[d.Parent]
+		}
 	}
 	return list, err
 }
@@ -134,7 +146,7 @@ func (d *deployer) includes(other *deployer) bool {
 func (d *deployer) sharesWith(other *deployer, name string) bool {
 	isUnconfirmed := other.isAssumed() && other.view.environment == ""
 	onlyListsRoot := isUnconfirmed && !d.evidence().isAssumed() && source.Contains(d.root.dir, name)
-	isSame := other == d || other == d.twin || other.isRepeated
+	isSame := other == d || other == d.twin || other.isRepeated || d.evidence().isBootstrapCopy(other)
 	return other.isCounted && !isSame && !onlyListsRoot
 }
 

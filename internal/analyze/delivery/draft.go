@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	kyaml "sigs.k8s.io/yaml"
+
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 	"github.com/mesh-audit/mesh-audit/internal/shared/yamledit"
@@ -22,6 +24,7 @@ type draft struct {
 	hosts      map[int]map[int]listenerHosts // by document and manifest
 	deleted    map[int]bool                  // by document
 	added      []*placement
+	patched    []*placement   // get a patch in this kustomization
 	fields     map[string]any // of a kustomization that changes; otherwise nil
 	removes    bool           // the file itself is deleted
 
@@ -49,6 +52,9 @@ func (pl *placer) newStage(placements []*placement, comments Comments) *stage {
 	s.refreshComments()
 	for _, d := range s.sorted() {
 		s.removeIfEmpty(d)
+		if len(d.patched) > 0 {
+			d.editList("patches", func(items []any) []any { return s.withPatches(items, d.patched) })
+		}
 	}
 	for _, d := range s.sorted() {
 		if err := s.finish(d); err != nil {
@@ -90,6 +96,7 @@ func (s *stage) apply(d *draft, p *placement, m method) (err error) {
 			s.draftOf(m.list, p).editList("resources", func(items []any) []any { return append(items, path.Base(d.path)) })
 		}
 		d.added = append(d.added, p)
+		p.text, err = annotated(p.Manifest, s.syncAnnotations(p))
 	case editHosts:
 		if d.hosts[m.position.document] == nil {
 			d.hosts[m.position.document] = map[int]listenerHosts{}
@@ -106,7 +113,7 @@ func (s *stage) apply(d *draft, p *placement, m method) (err error) {
 	case editManifest:
 		err = d.editManifest(p, m.position)
 	case appendPatch:
-		d.editList("patches", func(items []any) []any { return append(items, patchesFor(p, m.target)...) })
+		d.patched = append(d.patched, p)
 	}
 	return err
 }
@@ -210,6 +217,20 @@ func (o ApplyOrder) key() string { return fmt.Sprintf("%s %t %s", o.Namespace, !
 // leadingComments matches the comments that a blank line separates from the first resource, such as a license.
 var leadingComments = regexp.MustCompile(`^(?:[ \t]*(?:#.*)?\n)*\n`)
 
+// trailingComments matches the unindented comments after a resource, which usually describe the next one.
+var trailingComments = regexp.MustCompile(`\n(\n*#.*(?:\n[ \t]*(?:#.*)?)*)$`)
+
+// commentsAround returns the comments of a document that do not belong to its resource.
+func commentsAround(text string) (comments string) {
+	if leading := leadingComments.FindString(text); strings.Contains(leading, "#") {
+		comments = leading
+	}
+	if trailing := trailingComments.FindStringSubmatch(text); trailing != nil {
+		comments += trailing[1]
+	}
+	return comments
+}
+
 // finish computes the content. All text that the changes do not affect stays, as do the encoding and the line endings.
 func (s *stage) finish(d *draft) (err error) {
 	if d.removes {
@@ -223,7 +244,9 @@ func (s *stage) finish(d *draft) (err error) {
 		}
 		if !d.deleted[i] {
 			parts = append(parts, part{doc.marker, text, ordersOf(doc)})
-		} else if comments := leadingComments.FindString(text); i == 0 && comments != "" {
+		} else if comments := commentsAround(text); comments != "" && len(parts) > 0 {
+			parts[len(parts)-1].text += comments
+		} else if comments != "" {
 			parts = append(parts, part{text: comments})
 		}
 	}
@@ -257,6 +280,9 @@ func (s *stage) finish(d *draft) (err error) {
 func (d *draft) textOf(document int) (string, error) {
 	doc := d.documents[document]
 	switch _, isMapping := doc.value.(map[string]any); {
+	case d.fields != nil && d.raw == nil:
+		text, err := kyaml.Marshal(d.fields)
+		return "apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\n" + string(text), err
 	case d.fields != nil && isMapping:
 		text, err := yamledit.Rewrite(d.texts[document], d.fields)
 		if err != nil {
@@ -286,7 +312,7 @@ func ordersOf(d *document) (orders []ApplyOrder) {
 func (d *draft) withAdded(parts []part) []part {
 	var added []part
 	for _, p := range d.added {
-		next := part{text: p.Manifest}
+		next := part{text: p.text}
 		if isSidecar(p.Object) {
 			next.sidecars = []ApplyOrder{{p.Object.Namespace, p.Object.Name, p.HasSelector}}
 		}

@@ -108,3 +108,15 @@ func (inv *inventory) definitionsOf(id source.ID) []*object {
 	}
 	return filter(all, func(o *object) bool { return source.Contains(inv.top().Key(), o.path) })
 }
+
+// isRemoved reports an object of the mesh that its own deployer no longer has.
+func (inv *inventory) isRemoved(id source.ID) bool {
+	manager := inv.managerOf(id)
+	isManager := func(d *deployer) bool { return d.is(manager) }
+	at := slices.IndexFunc(inv.active, isManager)
+	if at < 0 {
+		return false
+	}
+	sources := filter(inv.active[at].evidence().peers(), isManager)
+	return !slices.ContainsFunc(sources, func(d *deployer) bool { return len(d.Unrendered) > 0 || d.defines(id) })
+}

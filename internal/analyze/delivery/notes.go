@@ -32,14 +32,15 @@ func (s *stage) noteOnDeployer(p *placement) string {
 	case d.isAssumed() && s.IsDir && d.view.environment == "":
 		return "No release, Flux or Argo CD resource refers to these files. mesh-audit assumes that you deploy the directory of each."
 	case d.isAssumed():
-	case p.Delete && d.NoPruning != "":
-		return d.NoPruning + ", so delete the removed resources from the cluster yourself."
+	case p.Delete && d.noPruning() != "":
+		return d.noPruning() + ", so delete the removed resources from the cluster yourself."
 	case d.Controller.Kind == reconciler.FluxHelmRelease && d.root.layout == render.Chart:
 		return "Raise the version in " + s.nameOf(path.Join(d.root.dir, "Chart.yaml")) +
 			". Otherwise, Flux does not deploy the edit, unless reconcileStrategy is Revision."
-	case d.Controller.Kind == reconciler.ArgoApplication && p.existing == nil && p.Object.Group != "":
+	case d.Controller.Kind == reconciler.ArgoApplication && p.existing == nil && s.projectOf(d) == nil:
 		if !slices.ContainsFunc(d.Documents, func(doc source.Document) bool { return doc.Group == p.Object.Group }) {
-			return fmt.Sprintf("Check that the project of %s allows the API group %s.", s.describe(d), p.Object.Group)
+			return fmt.Sprintf("Check that the project of %s allows the API group %s in the namespaces of the new resources.",
+				s.describe(d), p.Object.Group)
 		}
 	}
 	return ""

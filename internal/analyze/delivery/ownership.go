@@ -14,6 +14,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
 )
 
 // cannotWrite decides about every edit, copy and deletion. The change must be literal, and the file must be this environment's own.
@@ -103,16 +104,20 @@ func (pl *placer) checkUnshared(c *Change, d *deployer, f *file) *Refusal {
 		return c.refuse("Narrowing it in %s would also affect %s. Move the Sidecar to files that only %s deploys. "+
 			"To only add its missing hosts, specify --add-only.", f.name, pl.describeAll(sharers), pl.describe(d))
 	case len(sharers) > 0 && d.root.layout == render.Chart:
-		remedy := "Copy the chart for this environment. Point its release there, commit, and include the copy in --update."
-		if c.Hosts != nil {
-			remedy = separateDirectory
-		}
-		refusal := c.refuse("The %s is shared by %s and %s. %s", pl.describeRoot(d.root), pl.describe(d), pl.describeAll(sharers), remedy)
+		refusal := pl.refuseChart(c, d,
+			fmt.Sprintf("The %s is shared by %s and %s.", pl.describeRoot(d.root), pl.describe(d), pl.describeAll(sharers)))
 		refusal.SharedPath = f.name
 		refusal.SharedWith = pl.describeAll(sharers)
 		return refusal
 	case len(sharers) > 0:
 		return pl.refuseShared(c, d, f.name, sharers)
+	case d.foreignManager != nil && d.root.layout == render.Chart:
+		return pl.refuseChart(c, d, fmt.Sprintf("%s releases the %s from outside this repository, so other environments might install it too.",
+			reconciler.Describe(d.foreignManager), pl.describeRoot(d.root)))
+	case d.foreignManager != nil && pl.IsDir:
+		return c.refuse("%s deploys the workloads of %s, but is not in this repository. If only this cluster uses the directory, "+
+			"confirm that by adding -f %[2]s to the input, with --on for the cluster. Otherwise, update the repository that defines %[1]s.",
+			reconciler.Describe(d.foreignManager), pl.nameOf(d.root.dir))
 	case pl.unreadEnvironment != "" && !source.Contains(d.root.dir, f.path):
 		return c.refuse("%s is outside the directory of %s, so another environment might use it. %s",
 			f.name, pl.describe(d), pl.unreadEnvironment)

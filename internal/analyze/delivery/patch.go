@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,10 +15,13 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
-// patchesFor returns the entries of a kustomization's patches that make a change.
+// patchName is the name in a patch that has a target. Kustomize requires one, but ignores it.
+const patchName = "selected-by-target"
+
+// patchesFor returns the texts of the patches that make a change. They are equal for equal edits.
 // A strategic merge patch sets fields, because it creates their parents. A JSON patch removes fields and changes lists:
 // in a patch with a target, Kustomize turns a null label into the string "null", and merges some lists by key.
-func patchesFor(p *placement, target map[string]any) (entries []any) {
+func patchesFor(p *placement) (texts []string) {
 	before := p.existing.value()
 	merge := map[string]any{"$patch": "delete"}
 	var operations []any
@@ -26,21 +30,21 @@ func patchesFor(p *placement, target map[string]any) (entries []any) {
 	}
 	add := func(patch any) {
 		text, _ := kyaml.Marshal(patch) // the patch has the types of encoding/json
-		entries = append(entries, map[string]any{"patch": string(text), "target": target})
+		texts = append(texts, string(text))
 	}
 	if len(merge) > 0 {
 		metadata := fieldsAt(merge, "metadata")
 		if metadata == nil {
 			metadata = map[string]any{}
 		}
-		metadata["name"] = p.existing.document.Name
+		metadata["name"] = patchName
 		maps.Copy(merge, map[string]any{"apiVersion": before["apiVersion"], "kind": before["kind"], "metadata": metadata})
 		add(merge)
 	}
 	if len(operations) > 0 {
 		add(operations)
 	}
-	return entries
+	return texts
 }
 
 // hasDeletionPatch reports whether the root of an active deployer deletes an object with an inline patch.
@@ -58,9 +62,10 @@ func (inv *inventory) hasDeletionPatch(id source.ID) bool {
 				continue
 			}
 			deleted := patches[0].id
-			selected, _ := fieldsAt(entry, "target")["namespace"].(string)
-			deleted.Namespace = cmp.Or(d.root.namespace, selected, deleted.Namespace)
-			if deleted == id {
+			target := selectionOf(fieldsAt(entry, "target"))
+			hasName := slices.Contains(target.names, regexp.QuoteMeta(id.Name)) || deleted.Name == id.Name
+			hasNamespace := slices.Contains(target.namespaces, id.Namespace) || cmp.Or(d.root.namespace, deleted.Namespace) == id.Namespace
+			if deleted.Kind == id.Kind && hasName && hasNamespace {
 				return true
 			}
 		}

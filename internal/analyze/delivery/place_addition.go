@@ -3,6 +3,7 @@ package delivery
 import (
 	"cmp"
 	"maps"
+	"os"
 	"path"
 	"slices"
 
@@ -12,79 +13,64 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
 )
 
-// placeAddition uses the deployer of the namespace's Sidecars, so that they are applied together, or else that of its workloads.
+// maxPlaces limits the deployers that are tried for a new object, because each attempt renders the repository.
+const maxPlaces = 3
+
+// placeAddition returns the first usable place. The next ones are its fallbacks, in case rendering rejects it.
 func (pl *placer) placeAddition(c *Change, suffix string) (*placement, *Refusal) {
 	if c.Manifest == "" {
 		return nil, pl.notDefined(c)
 	}
-	if refusal := pl.cannotCopy(c); refusal != nil {
+	candidates := pl.candidatesFor(c.namespace())
+	refusal := cmp.Or(pl.cannotCopy(c), pl.checkOneEnvironment(c, candidates))
+	if refusal != nil {
 		return nil, refusal
 	}
-	var first *Refusal
-	for _, near := range pl.neighbors(c.namespace()) {
-		p := &placement{Change: c, deployer: near.deployer}
-		refusal := pl.addFiles(p, near, suffix)
-		if len(p.methods) > 0 && pl.unreadable != "" && c.Hosts != nil {
-			return nil, c.refuse("A file in %s cannot be edited, and might already define it. Fix that file, or specify another path.",
-				pl.label())
+	var usable []*placement
+	for _, at := range candidates {
+		// A guess cannot stand in for a controller that refuses.
+		isGuess := !hasController(at.near.deployer) && hasController(candidates[0].near.deployer) && at.near.deployer != pl.general
+		if isGuess || len(usable) == maxPlaces {
+			continue
 		}
-		if len(p.methods) > 0 {
-			return p, nil
+		p := &placement{Change: c, deployer: at.near.deployer}
+		unwritable := pl.addFiles(p, at, suffix)
+		if len(p.methods) == 0 {
+			refusal = cmp.Or(refusal, unwritable)
+			continue
 		}
-		first = cmp.Or(first, refusal)
-	}
-	if first == nil {
-		first = pl.noDeployer(c)
-	}
-	return nil, first
-}
-
-// neighbors returns an object of each deployer that can take a new object of a namespace, in the order of preference.
-func (pl *placer) neighbors(namespace string) []*object {
-	list := filter(pl.sidecars[namespace], func(o *object) bool { return pl.contains(o.path) })
-	list = slices.CompactFunc(list, func(a, b *object) bool { return a.path == b.path })
-	if w := pl.mainWorkload(namespace); w != nil && pl.IsDir {
-		list = append(list, w)
-	}
-	for _, d := range pl.besideWorkloads[namespace] {
-		list = append(list, &object{deployer: d, path: path.Join(d.root.dir, "*")})
-	}
-	if pl.general != nil {
-		list = append(list, &object{deployer: pl.general, path: path.Join(pl.path, "*")})
-	}
-	return list
-}
-
-// mainWorkload returns a workload of the deployer that has most of a namespace's meshed workloads, or nil. It prefers a controller.
-func (inv *inventory) mainWorkload(namespace string) *object {
-	workloads := filter(inv.workloads[namespace], inv.isInTarget)
-	if len(workloads) == 0 {
-		return nil
-	}
-	meshed := map[*deployer]int{}
-	for _, w := range workloads {
-		if inv.inMesh[w.id.Name][namespace] {
-			meshed[w.deployer]++
+		rejected := pl.checkAccepted(p)
+		if rejected == nil {
+			usable = append(usable, p)
+		} else if refusal == nil || rejected.needsOnlyPermission && !refusal.needsOnlyPermission {
+			refusal = rejected
 		}
 	}
-	rank := func(w *object) []int {
-		hasController := 0
-		if !w.deployer.evidence().isAssumed() {
-			hasController = 1
-		}
-		return []int{min(meshed[w.deployer], 1), hasController, meshed[w.deployer]}
+	switch {
+	case len(candidates) == 0:
+		return nil, pl.noDeployer(c)
+	case len(usable) == 0:
+		return nil, refusal
+	case pl.unreadable != "" && c.Hosts != nil:
+		return nil, c.refuse("A file in %s cannot be edited, and might already define it. Fix that file, or specify another path.", pl.label())
 	}
-	return slices.MaxFunc(workloads, func(a, b *object) int { return slices.Compare(rank(a), rank(b)) })
+	usable[0].fallbacks = usable[1:]
+	return usable[0], nil
 }
 
 // addFiles adds a method for each file of a deployer that can take a new object, and explains why the last cannot.
-func (pl *placer) addFiles(p *placement, near *object, suffix string) *Refusal {
+func (pl *placer) addFiles(p *placement, place *candidate, suffix string) *Refusal {
 	d := p.deployer
+	near := place.near
 	if d.Failure != "" {
 		return p.refuse("Its deployer, %s, cannot be rendered: %s. Fix that first.", pl.describe(d), d.Failure)
 	}
 	at := pl.rootFor(d, path.Dir(near.path))
 	if supplied := cmp.Or(at.namespace, pl.namespaceOfTargetFile(p.namespace())); supplied != "" && supplied != p.namespace() {
+		if place.isIndirect {
+			return p.refuse("Its releases are declared by %s, which moves every resource to namespace %s. %s",
+				pl.describe(d), supplied, pl.separateRoot(p.Change))
+		}
 		return p.skip("The resources in %s get the namespace %s when they are deployed. Update another path with -n %s.",
 			pl.label(), supplied, p.namespace())
 	}
@@ -97,7 +83,7 @@ func (pl *placer) addFiles(p *placement, near *object, suffix string) *Refusal {
 	name := p.namespace() + "-" + suffix + ".yaml"
 	switch at.layout {
 	case render.NoRoot:
-		return p.refuse("Its namespace is deployed by %s, whose root is not in %s. %s", pl.describe(d), pl.label(), pl.rootRemedy(p.Change, d))
+		return pl.refuseOutside(p.Change, d)
 	case render.Chart:
 		return pl.addFile(p, pl.fileAt(path.Join(at.dir, "templates", name)), nil)
 	case render.Kustomization:
@@ -111,7 +97,10 @@ func (pl *placer) addFiles(p *placement, near *object, suffix string) *Refusal {
 	if sharers := pl.sharersOfDirectory(d, at.dir); len(sharers) > 0 {
 		return pl.refuseShared(p.Change, d, pl.nameOf(at.dir), sharers)
 	}
-	if d.evidence().isAssumed() && p.Hosts != nil {
+	if pl.needsKustomization(d) {
+		return pl.addFile(p, pl.fileAt(path.Join(at.dir, p.namespace()+".yaml")), pl.fileAt(path.Join(at.dir, "kustomization.yaml")))
+	}
+	if d.evidence().isAssumed() && p.Hosts != nil && !place.isIndirect {
 		short := path.Join(at.dir, p.namespace())
 		if isRegularFile(short+".yml") && !isRegularFile(short+".yaml") {
 			pl.addFile(p, pl.fileAt(short+".yml"), nil)
@@ -122,11 +111,13 @@ func (pl *placer) addFiles(p *placement, near *object, suffix string) *Refusal {
 	return pl.addFile(p, pl.fileAt(path.Join(at.dir, name)), nil)
 }
 
-func (pl *placer) rootRemedy(c *Change, d *deployer) string {
-	if d.root.layout == render.NoRoot {
-		return c.chartRemedy()
+// needsKustomization reports a new directory in a kustomization, which can list only a directory that has one too.
+func (pl *placer) needsKustomization(d *deployer) bool {
+	if d != pl.general || d.isCounted || pl.enclosingKustomization() == "" {
+		return false
 	}
-	return "Specify a directory that contains " + pl.labelOf(d.root.dir) + "."
+	entries, _ := os.ReadDir(pl.path) // it need not exist
+	return len(entries) == 0
 }
 
 // addFile adds the method that appends to a file. A kustomization must list the file, unless it is nil.
@@ -190,60 +181,6 @@ func (pl *placer) namespaceOfTargetFile(preferred string) (namespace string) {
 	return slices.Min(slices.Collect(maps.Keys(pl.supplied)))
 }
 
-// noDeployer explains why the target has no place for a namespace.
-func (pl *placer) noDeployer(c *Change) *Refusal {
-	for _, d := range pl.deployers {
-		if !d.Selected || !pl.declares(d) && !pl.hasRootInTarget(d) {
-			continue
-		}
-		for _, release := range d.Unrendered {
-			if slices.Contains(release.Namespaces(), c.namespace()) {
-				return c.refuse("Its namespace is deployed by %s, whose source %s is not rendered. %s", pl.describe(d), release.Name, c.chartRemedy())
-			}
-		}
-		if d.Failure != "" {
-			return c.refuse("Its namespace might be deployed by %s, which cannot be rendered: %s. Fix that first.", pl.describe(d), d.Failure)
-		}
-		isInNamespace := func(o *object) bool { return isWorkload(o.id) && o.id.Namespace == c.namespace() }
-		isRelease := d.root.layout == render.NoRoot || d.root.layout == render.Chart && len(pl.sharers(d, path.Join(d.root.dir, "Chart.yaml"))) > 0
-		if isRelease && slices.ContainsFunc(pl.objectsOf(d), isInNamespace) {
-			return c.refuse("Its namespace is deployed by %s, whose chart is remote or shared. %s", pl.describe(d), c.chartRemedy())
-		}
-	}
-	for _, d := range pl.deployers {
-		hasWorkloads := slices.ContainsFunc(d.Documents, func(doc source.Document) bool {
-			return isWorkload(doc.ID) && doc.Namespace == c.namespace()
-		})
-		if hasWorkloads && d.Selected && d.root.layout != render.NoRoot {
-			return c.skip("Nothing in %s deploys the workloads of namespace %s. They are in %s.", pl.label(), c.namespace(), pl.labelOf(d.root.dir))
-		}
-	}
-	return c.skip("Nothing in %s deploys the workloads of namespace %s. Specify their directory with --update.", pl.label(), c.namespace())
-}
-
-// notDefined explains why an object that no active deployer has cannot be edited or deleted.
-func (pl *placer) notDefined(c *Change) *Refusal {
-	for _, d := range pl.deployers {
-		at := slices.IndexFunc(d.Documents, func(doc source.Document) bool { return doc.ID == c.Object })
-		if at < 0 || !d.Selected || d.view != pl.selected {
-			continue
-		}
-		written := pl.fileAt(pl.realPath(d.Documents[at].Source.File))
-		if refusal := pl.cannotWrite(c, d, cmp.Or(pl.kustomizationOf(d, d.root.dir), written)); refusal != nil && refusal.SharedWith != "" {
-			refusal.Definition = written.name
-			return refusal // a wider target would not help
-		}
-		return c.refuse("It is deployed by %s, whose root is not in %s. %s", pl.describe(d), pl.label(), pl.rootRemedy(c, d))
-	}
-	refusal := c.refuse("Nothing in %s deploys it. Specify a directory that also contains its source, "+
-		"or make this change first, as -o yaml describes.", pl.label())
-	if c.Object.Kind == "Namespace" { // creating one is unsafe, because reverting the commit could prune the namespace
-		refusal = c.refuse("%s has no manifest of this Namespace. Add one with its current labels, or label it as -o yaml describes.", pl.label())
-	}
-	refusal.Undefined = true
-	return refusal
-}
-
 // cannotCopy explains why a Sidecar of the mesh must not get another source. Only a full update of a file moves a Sidecar.
 func (pl *placer) cannotCopy(c *Change) *Refusal {
 	key := (&snapshot.Meta{Kind: c.Object.Kind, Namespace: c.Object.Namespace, Name: c.Object.Name}).Key()
@@ -256,7 +193,7 @@ func (pl *placer) cannotCopy(c *Change) *Refusal {
 			o.document.Source)
 	}
 	decline := c.skip
-	if pl.mainWorkload(s.Namespace) != nil {
+	if pl.mainRoot(s.Namespace) != nil {
 		decline = c.refuse
 	}
 	isNew := len(pl.active) == 0
@@ -278,20 +215,20 @@ func (pl *placer) cannotCopy(c *Change) *Refusal {
 
 // checkSidecarsAreDeployed refuses a change that relies on a Sidecar in a loose file beside the roots that deploy the namespace.
 func (pl *placer) checkSidecarsAreDeployed(c *Change) *Refusal {
-	w := pl.mainWorkload(c.namespace())
-	hasRoot := w != nil && !w.deployer.isPlain()
+	main := pl.mainRoot(c.namespace())
+	hasRoot := main != nil && !main.isPlain()
 	if c.Hosts == nil || !pl.IsDir || !hasRoot {
 		return nil
 	}
 	for _, o := range pl.sidecars[c.namespace()] {
 		isLoose := o.deployer.isPlain() && o.deployer.twin == nil && pl.contains(o.path)
-		isBypassed := !w.deployer.evidence().isAssumed() || source.Contains(o.deployer.root.dir, w.deployer.root.dir)
+		isBypassed := !main.evidence().isAssumed() || source.Contains(o.deployer.root.dir, main.root.dir)
 		isRunning := pl.options.Mesh.Running() && !pl.options.InManifests[o.sidecar.Key()] &&
 			snapshot.Find(pl.options.Mesh.Sidecars, o.sidecar.Key()) != nil
 		if isLoose && isBypassed && !isRunning {
 			return c.refuse("%s has %s, but %s, which deploys the namespace, does not read that file. "+
 				"Move the Sidecar there. If you apply the file in another way, specify only that file with --update.",
-				pl.nameOf(o.path), o.id, pl.describe(w.deployer))
+				pl.nameOf(o.path), o.id, pl.describe(main))
 		}
 	}
 	return nil
@@ -301,7 +238,7 @@ func (pl *placer) checkSidecarsAreDeployed(c *Change) *Refusal {
 func (r *Repository) Serves() bool {
 	used := namespacesInUse(r.inventory.options.Mesh)
 	for namespace := range used {
-		if used[namespace] && (len(r.inventory.sidecars[namespace])+len(r.inventory.besideWorkloads[namespace]) > 0 || r.inventory.mainWorkload(namespace) != nil) {
+		if used[namespace] && (len(r.inventory.sidecars[namespace]) > 0 || r.placer.mainRoot(namespace) != nil) {
 			return true
 		}
 	}

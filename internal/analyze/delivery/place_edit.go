@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"bytes"
 	"cmp"
 	"maps"
 	"path"
@@ -9,10 +10,7 @@ import (
 	"slices"
 )
 
-const (
-	separateDirectory = "Keep the Sidecars in a separate file or directory that only this environment deploys, and specify it with --update."
-	ownKustomization  = "Deploy the files through a kustomization that only this environment uses, and include it in --update."
-)
+const ownKustomization = "Deploy the files through a kustomization that only this environment uses, and include it in --update."
 
 func (pl *placer) placeEdit(c *Change, o *object) (*placement, *Refusal) {
 	if d := o.deployer; d.Failure != "" {
@@ -20,6 +18,9 @@ func (pl *placer) placeEdit(c *Change, o *object) (*placement, *Refusal) {
 	}
 	if c.Hosts != nil {
 		return pl.placeHosts(c, o)
+	}
+	if refusal := cmp.Or(checkSelector(c, o), pl.checkPodsAreKnown(c)); refusal != nil {
+		return nil, refusal
 	}
 	if o.isManagedNamespace() {
 		return pl.placeManagedNamespace(c, o)
@@ -39,34 +40,26 @@ func (pl *placer) placeEdit(c *Change, o *object) (*placement, *Refusal) {
 	return p, nil
 }
 
-func (c *Change) chartRemedy() string {
-	if c.Hosts != nil {
-		return separateDirectory
-	}
-	return "Give this environment its own copy of that source in the repository, or replace --update with -o yaml and make the change by hand."
-}
-
 // addManifestEdit adds the method that edits the defining file, or explains why there is none.
 func (pl *placer) addManifestEdit(p *placement) *Refusal {
 	o := p.existing
 	if !isRegularFile(o.path) {
-		return p.refuse("It comes from a remote source of %s. %s", pl.describe(o.deployer), p.chartRemedy())
+		return p.refuseEdit("It comes from a remote source.", pl.valuesOf(o.deployer))
 	}
 	f := pl.fileAt(o.path)
-	if refusal := pl.cannotWrite(p.Change, o.deployer, f); refusal != nil {
-		return refusal
-	}
+	refusal := pl.cannotWrite(p.Change, o.deployer, f)
 	at, found := f.find(o)
-	if !found {
-		return p.refuse("%s generates it, and cannot be edited as its manifest. Replace --update with -o yaml, and make the change by hand.",
-			o.document.Source)
+	switch rendered := o.value(); {
+	case refusal != nil && refusal.SharedWith != "":
+	case !found:
+		return p.refuseEdit(f.name+" is a template, which --update does not edit.", f.name+" or "+pl.valuesOf(o.deployer))
+	case refusal != nil:
+	case !p.Delete && isOverridden(f.at(at).fields, rendered, p.edited(rendered)):
+		return p.refuseEdit("A patch or template sets the fields that must change in "+f.name+".", pl.valuesOf(o.deployer))
+	default:
+		p.methods = append(p.methods, method{kind: editManifest, file: f, position: at})
 	}
-	if rendered := o.value(); !p.Delete && isOverridden(f.at(at).fields, rendered, p.edited(rendered)) {
-		return p.refuse("In %s, a patch or template sets the fields that must change in %s. "+
-			"Replace --update with -o yaml, and make the change by hand.", pl.describe(o.deployer), o.document.Source)
-	}
-	p.methods = append(p.methods, method{kind: editManifest, file: f, position: at})
-	return nil
+	return refusal
 }
 
 // isOverridden reports whether an edit changes a value that does not come from the manifest. Only a rendering can tell that of a list.
@@ -109,6 +102,9 @@ func (pl *placer) addPatches(p *placement, kustomization *file) {
 			if namespace != "" && rendered.Kind != "Namespace" {
 				target["namespace"] = namespace
 			}
+			if bytes.Contains(kustomization.raw, []byte(patchName)) {
+				p.methods = append(p.methods, method{kind: appendPatch, file: kustomization, target: target, extendsEarlier: true})
+			}
 			p.methods = append(p.methods, method{kind: appendPatch, file: kustomization, target: target})
 		}
 	}
@@ -133,7 +129,7 @@ func (pl *placer) findHosts(c *Change, o *object) (method, *Refusal) {
 		return m, nil
 	}
 	if !isRegularFile(o.path) {
-		return method{}, c.refuse("It comes from a remote source of %s. %s", pl.describe(o.deployer), separateDirectory)
+		return method{}, c.refuseEdit("It comes from a remote source.", pl.valuesOf(o.deployer))
 	}
 	f := pl.fileAt(o.path)
 	at, found := f.find(o)
@@ -197,3 +193,17 @@ func itemsAt(fields map[string]any, key string) []any {
 }
 
 func listenersOf(sidecar map[string]any) []any { return itemsAt(fieldsAt(sidecar, "spec"), "egress") }
+
+// checkPodsAreKnown refuses to relabel a Namespace in which a release has pods that nothing shows.
+func (pl *placer) checkPodsAreKnown(c *Change) *Refusal {
+	if c.Object.Kind != "Namespace" || pl.options.Mesh.Running() || pl.isEverywhere {
+		return nil
+	}
+	for _, t := range pl.releasesIn(c.Object.Name) {
+		if t.view == pl.input && len(t.workloads) == 0 {
+			return c.refuse("Its labels would also move the pods of %s, which is not rendered. "+
+				"Add --on live or --on with a snapshot, or download the chart with --allow-network.", pl.describe(t.deployer))
+		}
+	}
+	return nil
+}

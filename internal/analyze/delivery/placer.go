@@ -9,7 +9,8 @@ import (
 // placer decides where a change may go.
 type placer struct {
 	*inventory
-	supplied map[string]bool // see namespaceOfTargetFile
+	rankings map[string][]*candidate // by namespace
+	supplied map[string]bool         // see namespaceOfTargetFile
 }
 
 // place returns a placement for each deployer that has the object, or one for a new object.
@@ -41,7 +42,7 @@ func (pl *placer) place(c *Change, suffix string) ([]*placement, *Refusal) {
 	if len(existing) > 0 {
 		return placements, pl.checkSidecarsAreDeployed(c)
 	}
-	if c.Delete && pl.hasDeletionPatch(c.Object) {
+	if c.Delete && (pl.hasDeletionPatch(c.Object) || pl.isRemoved(c.Object)) {
 		return nil, nil
 	}
 	p, refusal := pl.placeAddition(c, suffix)
@@ -63,6 +64,7 @@ func (pl *placer) placeOf(p *placement) Place {
 	if !p.deployer.evidence().isAssumed() {
 		place.Deployer = pl.describe(p.deployer)
 		place.Manager = p.deployer.manager()
+		place.NoPruning = p.deployer.evidence().noPruning()
 	}
 	if list := p.methods[0].list; list != nil {
 		place.ListedIn = list.name

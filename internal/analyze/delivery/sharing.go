@@ -166,3 +166,20 @@ func (sc *scanner) findUnreadEnvironment(ctx context.Context) {
 		}
 	}
 }
+
+// isBootstrapCopy reports one Application that is reached from two copies of a root Application: one beside the manifests that
+// it deploys, and one in a directory above. Equal copies in unrelated directories can belong to different clusters.
+func (d *deployer) isBootstrapCopy(other *deployer) bool {
+	areEqual := func(a, b *deployer) bool {
+		return a.isApplication() && b.is(a.manager()) && a.root == b.root && a.Destination == b.Destination && a.ClusterDir == b.ClusterDir
+	}
+	if !areEqual(d, other) || d.view.environment != "" && other.view.environment != "" && d.view != other.view {
+		return false
+	}
+	if d.key == other.key {
+		return d.parent != nil && other.parent != nil && d.parent.isBootstrapCopy(other.parent)
+	}
+	own := path.Dir(source.RealPath(d.Manifest.Source.File))
+	others := path.Dir(source.RealPath(other.Manifest.Source.File))
+	return own != others && source.Contains(own, d.root.dir) && source.Contains(others, d.root.dir)
+}

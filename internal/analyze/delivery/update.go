@@ -23,6 +23,8 @@ type Update struct {
 	Refusals []Refusal
 	// Notes are sentences about what else the changes need or affect.
 	Notes []string
+	// Leftovers are the new objects that would stay in the cluster after a revert, in the order in which to delete them.
+	Leftovers []source.ID
 
 	drafts           []*draft
 	createsDirectory bool
@@ -60,8 +62,12 @@ func (r *Repository) Prepare(ctx context.Context, batch Batch) (*Update, error) 
 		placements = slices.DeleteFunc(placements, func(p *placement) bool { return refused[p.namespace()] })
 		s := r.placer.newStage(placements, batch.Comments)
 		if len(s.failures) == 0 && len(placements) > 0 {
+			reader := s.generalReader()
 			if err := s.check(ctx); err != nil {
 				return nil, err
+			}
+			if s.generalReader() != reader { // its controller decides what is accepted, and which annotations are needed
+				return r.Prepare(ctx, batch)
 			}
 			s.checkIgnored(ctx)
 		}
@@ -81,12 +87,12 @@ func (list failures) retry() (refusals []Refusal) {
 		if slices.ContainsFunc(f.placements, func(p *placement) bool { return isHandled[p] }) {
 			continue
 		}
-		retried := filter(f.placements, func(p *placement) bool { return len(p.methods) > 1 })
+		retried := filter(f.placements, func(p *placement) bool { return len(p.methods) > 1 || len(p.fallbacks) > 0 })
 		if deletions := filter(retried, func(p *placement) bool { return p.Delete }); len(deletions) > 0 { // a patch can need the object
 			retried = deletions
 		}
 		for _, p := range retried {
-			p.methods = p.methods[1:]
+			p.advance()
 		}
 		for _, p := range f.placements {
 			if len(retried) == 0 && !isHandled[p] {
@@ -96,6 +102,15 @@ func (list failures) retry() (refusals []Refusal) {
 		}
 	}
 	return refusals
+}
+
+func (p *placement) advance() {
+	p.methods = p.methods[1:]
+	if len(p.methods) == 0 {
+		p.deployer = p.fallbacks[0].deployer
+		p.methods = p.fallbacks[0].methods
+		p.fallbacks = p.fallbacks[1:]
+	}
 }
 
 // checkIgnored refuses a new file that a commit would omit.
@@ -135,6 +150,13 @@ func (s *stage) describeUpdate(u *Update, placements []*placement) {
 	isNoted := map[string]bool{"": true}
 	for _, p := range placements {
 		u.Places[p.Object] = s.placeOf(p)
+		if p.existing == nil && u.Places[p.Object].NoPruning != "" {
+			at := 0
+			if p.HasSelector { // its workload needs it until the namespace's Sidecar is deleted
+				at = len(u.Leftovers)
+			}
+			u.Leftovers = slices.Insert(u.Leftovers, at, p.Object)
+		}
 		for _, note := range []string{s.noteOnSharing(p), s.noteOnDeployer(p)} {
 			if !isNoted[note] {
 				isNoted[note] = true

@@ -163,7 +163,8 @@ func (sc *scanner) findSecrets() {
 	sc.secrets = Secrets{values: values, variables: variables}
 }
 
-// publicNames returns the names that every report shows. A variable such as the name of the environment often equals one.
+// publicNames returns the names that every report shows, and the hosts that Sidecars already have in Git.
+// A variable such as the name of the environment often equals one.
 func (sc *scanner) publicNames() string {
 	names := []string{"svc.cluster.local"}
 	for _, table := range sc.options.Mesh.Tables() {
@@ -175,7 +176,13 @@ func (sc *scanner) publicNames() string {
 	for _, d := range sc.deployers {
 		names = append(names, strings.TrimPrefix(d.root.dir, top))
 	}
-	return strings.Join(filter(names, func(name string) bool { return !snapshot.HasVariable(name) }), " ")
+	names = slices.DeleteFunc(names, snapshot.HasVariable)
+	for _, o := range sc.objectsOfKind(sc.active, "Sidecar") {
+		if m := sc.manifestOf(o); m != nil {
+			names = append(names, allScalars(m.fields)...)
+		}
+	}
+	return strings.Join(names, " ")
 }
 
 // secretsOf returns the names of an object's secret variables, by value.

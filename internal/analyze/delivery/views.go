@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/gitignore"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
 // unknownNamespace is rendered for the manifests to which nothing in the repository gives a namespace.
@@ -32,7 +33,12 @@ func (sc *scanner) scan(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	for _, v := range sc.views {
+		sc.indexTenants(v)
+		v.projects = sc.objectsOfKind(v.deployers, "AppProject")
+	}
 	sc.indexOtherSources()
+	sc.findForeignManagers()
 	sc.findGeneralDeployer()
 	sc.findSecrets()
 	sc.findUnreadEnvironment(ctx)
@@ -239,12 +245,16 @@ func (sc *scanner) selectFromTarget(ctx context.Context, surroundings *view) err
 		isEvidence := !d.isAssumed() || !d.isPlain() && (!sc.IsDir || source.Contains(d.root.dir, sc.path))
 		return isEvidence && sc.isActive(d)
 	})
+	for _, d := range sc.active {
+		d.isRepeated = slices.ContainsFunc(sc.active, func(other *deployer) bool { return !other.isRepeated && d.isBootstrapCopy(other) })
+	}
 	sc.countAll(sc.active)
+	known := sc.active
+	sc.active = filter(known, func(d *deployer) bool { return !d.isRepeated })
 	target, err := sc.addView(ctx, "", sc.optionsFor(filepath.Clean(sc.Name)))
 	if err != nil {
 		return err
 	}
-	known := slices.Clone(sc.active)
 	for _, d := range target.deployers {
 		isKnown := slices.ContainsFunc(known, func(other *deployer) bool { return other.includes(d) })
 		if !isKnown && sc.isActive(d) {
@@ -280,7 +290,8 @@ func (sc *scanner) findGeneralDeployer() {
 }
 
 func (sc *scanner) isSpecific(d *deployer) bool {
-	if sc.hasRootInTarget(d) && d.root.dir != sc.path && !d.isPlain() {
+	hasChart := slices.ContainsFunc(d.Unrendered, func(r release.Release) bool { return r.Chart != "" })
+	if sc.hasRootInTarget(d) && (hasChart || d.root.dir != sc.path && !d.isPlain()) {
 		return true
 	}
 	return slices.ContainsFunc(sc.objectsOf(d), func(o *object) bool {

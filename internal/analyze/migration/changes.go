@@ -15,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
 	"github.com/mesh-audit/mesh-audit/internal/load/generated"
 	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 // object is a resource, or a part of one, as JSON.
@@ -162,6 +163,11 @@ func (d *draft) create(step *Step, meta *snapshot.Meta, spec any) {
 	origin := d.placeOfEdit(target, replacement(resource))
 	if previous == nil {
 		d.instruct(step, origin, instructions{action: "Add " + target.String(), undo: []string{kubectl("delete", key)}})
+		if origin.noPruning != "" {
+			step.undoWith(textui.Clean("# " + origin.noPruning + ", so also delete " + target.String() + "."))
+		} else if origin.ManagedBy != "" && origin.writtenFile == "" {
+			step.undoWith("# Delete " + target.String() + ", unless the revert prunes it.")
+		}
 		return
 	}
 	var undo []string

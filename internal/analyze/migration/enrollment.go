@@ -28,6 +28,8 @@ const (
 // In these maps of wanted labels, the empty value removes a label.
 var ambientNamespace = map[string]string{snapshot.DataplaneModeLabel: "ambient", injectionLabel: "", revisionLabel: ""}
 
+var ambientPod = map[string]string{snapshot.DataplaneModeLabel: "ambient", podInjectLabel: "false", revisionLabel: ""}
+
 // enrollsNamespace is false for a namespace in which single pods opt in to the mesh. They then opt in to ambient mode too.
 func (s *survey) enrollsNamespace(name string) bool {
 	own := s.namespace(name).Labels
@@ -91,7 +93,8 @@ func (w *workload) overridesProxy() bool {
 
 // movesByLabel is false for a workload that moves when its namespace changes and its pods are re-created.
 func (w *workload) movesByLabel() bool {
-	return w.overridesProxy() || w.isPatchable() && w.Kind != "Job" && w.Kind != "Pod"
+	needsEdit := w.maintainer == "" || w.requestsSidecar()
+	return w.overridesProxy() || w.isPatchable() && needsEdit && w.Kind != "Job" && w.Kind != "Pod"
 }
 
 // hasAmbientLabels reports whether an earlier step moved a workload.
@@ -103,7 +106,7 @@ func (w *workload) hasAmbientLabels() bool {
 // ambientLabels returns the pod labels that move a workload to ambient mode.
 func (s *survey) ambientLabels(w *workload) map[string]string {
 	if w.movesByLabel() {
-		return map[string]string{snapshot.DataplaneModeLabel: "ambient", podInjectLabel: "false", revisionLabel: ""}
+		return ambientPod
 	}
 	wanted := map[string]string{podInjectLabel: "", revisionLabel: ""}
 	if !s.enrollsNamespace(w.Namespace) || w.spec().Labels[snapshot.DataplaneModeLabel] == "none" {
@@ -151,6 +154,10 @@ func (s *survey) checkInjection(w *workload, final *complete.Enrollment) {
 	case !final.Captures(&pod):
 		s.addObstacle(w.Namespace, Blocked, s.namespace(w.Namespace).Ref(), "istio-cni would not add "+w.String()+" to ambient mode.",
 			"Change its excludeNamespaces or enablementSelectors.")
+	}
+	for _, key := range filter(w.selectedLabels, func(key string) bool { return pod.Labels[key] != w.spec().Labels[key] }) {
+		s.addObstacle(w.Namespace, Blocked, w.ref, "The selector has the label "+key+", which must change. A selector is immutable.",
+			"Replace the workload with one whose selector lacks that label.")
 	}
 	for _, svc := range w.services {
 		if svc.Selector[podInjectLabel] != "" || svc.Selector[revisionLabel] != "" {

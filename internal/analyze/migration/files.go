@@ -61,6 +61,9 @@ func (s *Step) IsCommit() bool { return s.hasObjects() && !s.repeats }
 // Waits returns what to do and wait for after a step's commit is deployed.
 func (s *Step) Waits() []string { return slices.Concat(s.manualRestarts, s.Ready) }
 
+// RestartCommands returns the commands that replace the pods which the step's commit does not replace.
+func (s *Step) RestartCommands() []string { return s.restartCommands }
+
 // Batch returns the changes of a step. It fails if they are not the complete step, or if they rest on assumed labels.
 func (s *Step) Batch() (delivery.Batch, error) {
 	batch := delivery.Batch{Whole: true, Suffix: fileSuffix}
@@ -69,8 +72,11 @@ func (s *Step) Batch() (delivery.Batch, error) {
 			"has no labels to edit. Commit a manifest with the namespace's current labels, or plan from the cluster", examples(s.assumedNamespaces))
 	}
 	if len(s.manualEdits) > 0 {
-		return batch, errors.New("the step needs edits of resources that a controller turns into pods. " + strings.Join(s.manualEdits, " ") +
-			" Commit these edits, and run the command again")
+		text := "the step needs edits of pod templates that a chart or controller generates. " + strings.Join(s.manualEdits, " ")
+		if len(s.Requires) > 0 {
+			text += " Check first: " + strings.Join(s.Requires, " ")
+		}
+		return batch, errors.New(text + " Commit and deploy these edits, and run the command again")
 	}
 	for _, resource := range s.Apply {
 		manifest, err := yaml.Marshal(resource)
@@ -134,6 +140,7 @@ func (t *Target) change() delivery.Change {
 	change := delivery.Change{Object: t.id(), Delete: true, Instruction: "delete " + t.Resource.String()}
 	if t.Kind != "Sidecar" { // its copy might not follow its variables
 		change.Originals = []delivery.Original{{Object: t.id()}}
+		change.Instruction += ", and give any copies the label " + policycopy.ReplacesOriginalLabel + `: "true"`
 	}
 	return change
 }

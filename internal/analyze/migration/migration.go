@@ -136,6 +136,7 @@ func (s *survey) translate(moving map[string]bool) *draft {
 	d := s.newDraft(moving)
 	d.findWaypointNeeds()
 	d.assignStages()
+	d.postponeToNamespace()
 	d.addSteps()
 	d.checkMirrors()
 	return d

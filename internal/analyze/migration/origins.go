@@ -92,6 +92,7 @@ func (s *survey) placeOfAddition(target Resource) (origin Origin) {
 	origin.Source.File = place.File
 	origin.writtenFile = place.File
 	origin.listedIn = place.ListedIn
+	origin.noPruning = place.NoPruning
 	if place.Manager != nil {
 		origin.setManager(place.Manager)
 	}
@@ -160,7 +161,7 @@ func (d *draft) sharedFileRisks() (risks []string) {
 	}
 	for key, names := range files {
 		advice := "A step that edits them would change that environment too, so --update refuses it. " +
-			"Deploy them through a kustomization or chart that only this environment uses."
+			"Deploy them through a kustomization that only this environment uses. For a chart, change this environment's values."
 		if key.kustomization != "" {
 			advice = "Do not edit them. The steps add patches to " + key.kustomization + " instead."
 		}
@@ -233,6 +234,9 @@ func (s *Step) writeAsCommit() {
 func (d *draft) complete(step *Step) {
 	if slices.ContainsFunc(step.Namespaces(), d.assumesSidecars) { // later steps need the same remedy
 		step.assumedNamespaces = filter(sortedKeys(d.moving), d.assumesSidecars)
+	}
+	if step.Kind != Install {
+		step.Requires = slices.Concat(step.Requires, d.awaitedRestarts(d.steps))
 	}
 	if step.Kind == CleanUp {
 		step.warnOfDetachedOriginals()

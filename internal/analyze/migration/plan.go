@@ -132,15 +132,17 @@ type Step struct {
 	origins           []Origin // of all changes
 	manualEdits       []string // the instructions for resources that the plan cannot patch
 	manualRestarts    []string // the instructions for pods that a commit does not replace
+	restartCommands   []string // for the workloads whose pod templates do not change
 	assumedNamespaces []string // see draft.assumesSidecars
 
 	copies map[Resource]copyOrigin // of the resources in Apply
 
 	moved     []*workload
-	fullParts []Step // see makeRoom
-	isPartial bool   // the next step continues its changes, so one comparison covers both
-	repeats   bool   // later runs on the same kind of input plan it again
-	isAssumed bool   // the simulation starts after it
+	edited    []*workload // whose pod templates change
+	fullParts []Step      // see makeRoom
+	isPartial bool        // the next step continues its changes, so one comparison covers both
+	repeats   bool        // later runs on the same kind of input plan it again
+	isAssumed bool        // the simulation starts after it
 }
 
 // Resource identifies a resource that a step changes.
@@ -166,6 +168,7 @@ type Origin struct {
 	hasNoSource   bool   // a Namespace that no manifest defines
 	writtenFile   string // the file that --update would write; empty if there is none
 	field         string // see delivery.Place.Field
+	noPruning     string // see delivery.Place
 	listedIn      string // the kustomization that must list a new file
 }
 

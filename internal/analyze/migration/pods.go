@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 // restartAnnotation changes a pod template only so that its pods restart.
@@ -31,6 +32,7 @@ func (d *draft) editPods(step *Step, w *workload, wanted map[string]string, remo
 	if w.isImmutable { // see immutableJobRisks
 		return false
 	}
+	step.edited = append(step.edited, w)
 	path := podLabelsPath(w.Kind)
 	p := Patch{Resource: targetOf(w.Key), MergePatch: nested(edits, path...)}
 	change := describeEdit(edits, removesProxy)
@@ -48,6 +50,12 @@ func (d *draft) editPods(step *Step, w *workload, wanted map[string]string, remo
 		step.undoWith(undoByHand)
 		d.addLoss(w.Namespace, w.ref, fmt.Sprintf("The plan must %s, but a controller creates these pods from a %s.", change, owner),
 			"With --force, the steps say when to edit that resource by hand.")
+	case w.maintainer != "":
+		instruction := "For " + w.Kind + " " + w.String() + ", " + change + " in " + w.maintainer + "."
+		step.locate(d.originOf(w.Key), "Edit "+w.Kind+" "+w.String())
+		step.run(textui.Clean("# " + instruction))
+		step.manualEdits = append(step.manualEdits, instruction)
+		step.undoWith(undoByHand)
 	case w.Kind == "Job":
 		d.addPatch(step, p, "# A running Job cannot be patched. Let "+w.String()+" finish. In its manifest, "+change+".", undoByHand)
 	case removesProxy && w.Kind == "Rollout": // custom resources do not accept strategic merge patches
@@ -113,7 +121,7 @@ func reversedMetadata(reverse object, templatePath []string) any {
 
 // restart edits a pod template without changing what it means. The value differs from any that the template already has.
 func (d *draft) restart(step *Step, w *workload) {
-	if w.rollsOut() {
+	if w.rollsOut() && w.maintainer == "" {
 		annotate := func(value any) object {
 			return inTemplate(w.Kind, nested(value, "metadata", "annotations", restartAnnotation))
 		}
@@ -125,9 +133,13 @@ func (d *draft) restart(step *Step, w *workload) {
 func (d *draft) awaitPods(step *Step, workloads []*workload) {
 	for _, w := range workloads {
 		var command, inCommit string
+		isUnchanged := w.maintainer != "" && !slices.Contains(step.edited, w)
 		switch {
 		case w.running == 0:
 			continue
+		case w.rollsOut() && isUnchanged:
+			command = kubectl("rollout restart", w.Key) + " && " + kubectl("rollout status", w.Key)
+			step.restartCommands = append(step.restartCommands, kubectl("rollout restart", w.Key))
 		case w.rollsOut():
 			command = kubectl("rollout status", w.Key)
 			inCommit = fmt.Sprintf("# Wait until %s %s has replaced all its pods.", w.Kind, w)
@@ -139,7 +151,7 @@ func (d *draft) awaitPods(step *Step, workloads []*workload) {
 		case w.hasManualRollout:
 			command = fmt.Sprintf("# %s %s does not replace all its pods itself (OnDelete, a partition or a pause). "+
 				"Resume its rollout, or delete its pods one at a time.", w.Kind, w)
-		case w.Kind == "Rollout" && w.isPatchable():
+		case w.Kind == "Rollout" && w.isPatchable() && !isUnchanged:
 			command = fmt.Sprintf("# Promote Rollout %s, and wait until its old pods are gone.", w)
 		default:
 			command = fmt.Sprintf("# Re-create the pods of %s %s, and wait until they are ready.", w.Kind, w)
@@ -165,15 +177,19 @@ func (w *workload) runsToCompletion() bool { return w.Kind == "Job" || w.Kind ==
 // Only the workloads that restart get new pods, so the condition ready applies to them alone.
 func (s *Step) describeRestarts(workloads []*workload, verb, ready string) {
 	jobs := filter(workloads, (*workload).runsToCompletion)
+	restart := ", which restarts the pods"
+	if len(s.restartCommands) > 0 {
+		restart = ", and restart the pods"
+	}
 	switch len(jobs) {
 	case 0:
-		s.Title += ", which restarts the pods"
+		s.Title += restart
 		s.Ready = []string{ready}
 		return
 	case len(workloads):
 		s.Title += ". No pod restarts"
 	default:
-		s.Title += ", which restarts the pods, except those of Jobs"
+		s.Title += restart + ", except those of Jobs"
 		s.Ready = []string{"Except for Jobs: " + ready}
 	}
 	for _, kind := range []struct{ name, when string }{{"Job", "when it is recreated"}, {"CronJob", "with its next run"}} {

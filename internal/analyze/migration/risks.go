@@ -38,6 +38,9 @@ func (d *draft) risks() (risks []string) {
 		"New workloads there can get sidecars until the namespace is labeled. To plan that step and confirm it, add the manifests "+
 		"with their current labels, or plan from the cluster.")
 	risks = append(risks, d.immutableJobRisks()...)
+	if len(d.steps) == 0 {
+		risks = append(risks, d.awaitedRestarts(nil)...)
+	}
 	if len(d.stages) == 0 {
 		return risks
 	}

@@ -73,6 +73,10 @@ type workload struct {
 	isImmutable      bool // see findImmutableJobs
 	keepsSidecar     bool // it is immutable, and only an edit of its template could move it
 
+	// maintainer is the release or template that has a pod template which --update cannot write, or "".
+	maintainer     string
+	selectedLabels []string // see snapshot.Workload.SelectedIstioLabels
+
 	isCovered bool // the traffic data would show its requests
 
 	services []*service
@@ -160,6 +164,7 @@ func newSurvey(current *audit.Computation, o Options) *survey {
 	s.network = originalNetworkPolicies(s.snap)
 	s.findWorkloads(m)
 	s.findImmutableJobs()
+	s.findMaintainers()
 	if o.Traffic != nil {
 		coverage := o.Traffic.Coverage(m)
 		for _, w := range filter(s.workloads, hasSidecar) {
@@ -258,6 +263,7 @@ func (s *survey) addTemplates(byKey map[snapshot.Key]*workload) {
 		w.manager = row.Owner.Kind
 		w.mentions = cmp.Or(row.Mentions, w.mentions)
 		w.templateDigest = row.Written
+		w.selectedLabels = row.SelectedIstioLabels
 		w.hasManualRollout = row.ManualRollout
 		if row.Template != nil {
 			w.template = new(*row.Template)

@@ -67,6 +67,9 @@ func (p *proposer) chooseDeliverable(all []Proposal) error {
 // HasDeclined reports whether the destination has declined some proposals.
 func (r *Report) HasDeclined() bool { return r.hasDeclined }
 
+// HasUnverified reports whether a Sidecar was skipped because the input cannot verify it.
+func (r *Report) HasUnverified() bool { return r.hasUnverified }
+
 // Unrepaired returns the missing hosts that no proposal adds.
 func (r *Report) Unrepaired() []MissingHost {
 	byNamespace := map[string][]*Proposal{}

@@ -98,6 +98,7 @@ func (dr *drafter) drafts() ([]*draft, error) {
 			continue
 		}
 		if reason := dr.obstacle(t, unmodeled[t.namespace]); reason != "" {
+			dr.report.hasUnverified = true
 			dr.skip(refText(d.sidecar.Ref()), reason)
 			continue
 		}
@@ -112,6 +113,7 @@ func (dr *drafter) drafts() ([]*draft, error) {
 				"Use --on with a cluster snapshot, or specify --force."
 		}
 		if reason != "" {
+			dr.report.hasUnverified = true
 			changed = dr.keepWildcards(d, reason)
 			workloads = nil
 		}

@@ -44,6 +44,9 @@ func AmbientUpdate(p *textui.Printer, r *suggest.Report, u *delivery.Update) err
 	} else {
 		printItems(p, "Files", describeStepEdits(u.Edits))
 		printItems(p, "Check before you deploy the commit", append(conditions, u.Notes...))
+		if commands := step.RestartCommands(); len(commands) > 0 {
+			p.Section("Restart these workloads after the commit is deployed, or reverted").Code(strings.Join(commands, "\n"))
+		}
 	}
 	printItems(p, "Requests that change", step.Effects)
 	printItems(p, "Wait for this before the next step", step.Waits())
@@ -51,7 +54,11 @@ func AmbientUpdate(p *textui.Printer, r *suggest.Report, u *delivery.Update) err
 	if u == nil || len(u.Edits) == 0 {
 		advice = "Run this command again when its input shows the step."
 	}
-	p.Section(nextHeading).Paragraph(advice)
+	section := p.Section(nextHeading)
+	section.Paragraph(advice)
+	if u != nil {
+		printLeftovers(section, u)
+	}
 	return p.Err()
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
@@ -13,7 +14,9 @@ import (
 
 // UpdateSummary writes what --update changed, and how to deploy it.
 func UpdateSummary(p *textui.Printer, r *suggest.Report, u *delivery.Update, c Commands) {
-	if len(u.Edits) == 0 {
+	if len(u.Edits) == 0 && r.HasUnverified() {
+		p.Text("No file was changed, because the Sidecars that are listed above were skipped.")
+	} else if len(u.Edits) == 0 {
 		p.Text("The content of " + delivery.Label(c.File) + " needs no change.")
 	}
 	for _, e := range u.Edits {
@@ -40,6 +43,28 @@ func UpdateSummary(p *textui.Printer, r *suggest.Report, u *delivery.Update, c C
 		p.Text(note)
 	}
 	printStep(p, c.deployStep(slices.Collect(maps.Values(u.Places)), managerOf(r)))
+	printLeftovers(p, u)
+}
+
+// printLeftovers writes what to delete after a revert that the deployer does not prune.
+func printLeftovers(p *textui.Printer, u *delivery.Update) {
+	if len(u.Leftovers) == 0 {
+		return
+	}
+	var reasons, commands []string
+	resources := map[string][]string{} // by namespace
+	for _, id := range u.Leftovers {
+		reasons = append(reasons, u.Places[id].NoPruning)
+		resources[id.Namespace] = append(resources[id.Namespace], strings.ToLower(id.Kind)+"."+id.Group+"/"+id.Name)
+	}
+	for _, namespace := range slices.Sorted(maps.Keys(resources)) {
+		commands = append(commands, "kubectl delete -n "+shell.Join(namespace)+" "+shell.Join(resources[namespace]...))
+	}
+	printStep(p, textui.Note{
+		Text: textui.Examples(slices.Compact(slices.Sorted(slices.Values(reasons))), 1) +
+			". If you revert this commit, also delete what it adds:",
+		Code: strings.Join(commands, "\n"),
+	})
 }
 
 // deployStep describes how some files reach the cluster. manager is the tool that the mesh shows, which need not read the files.

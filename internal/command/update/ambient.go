@@ -94,7 +94,7 @@ func IsBehind(repository *delivery.Repository, deployed *snapshot.Snapshot, plan
 	}
 	step := &next[len(next)-1]
 	if !step.IsCommit() {
-		return step.Kind == migration.Install && deployed.Whole()
+		return step.Kind == migration.Install && deployed.Whole() || step.Kind == migration.Switch && len(step.RestartCommands()) > 0
 	}
 	batch, err := step.Batch()
 	return err == nil && awaitsDeployment(repository, batch)

@@ -16,6 +16,9 @@ type Root struct {
 	// Namespace is that of the resources that specify none. If Overrides is set, it is that of all resources.
 	Namespace string
 	Overrides bool
+	// Release and Values are set for a chart with several releases.
+	Release string
+	Values  map[string]any
 }
 
 func (r *Repository) addLayout() {
@@ -44,6 +47,7 @@ func (r *Repository) addLayout() {
 		for _, team := range r.Teams {
 			r.addChart(team)
 		}
+	case AppOfApps, HelmReleases: // see addReleases
 	}
 	r.addEntryPoints()
 }

@@ -31,7 +31,7 @@ func (r *Repository) Render(t testing.TB, environment string) Objects {
 	t.Helper()
 	objects := Objects{}
 	for _, root := range r.Environments[environment] {
-		decoder := yaml.NewYAMLOrJSONDecoder(strings.NewReader(r.build(t, root)), 4096)
+		decoder := yaml.NewYAMLOrJSONDecoder(strings.NewReader(r.substitute(r.build(t, root))), 4096)
 		for {
 			object := &unstructured.Unstructured{}
 			err := decoder.Decode(&object.Object)
@@ -39,12 +39,13 @@ func (r *Repository) Render(t testing.TB, environment string) Objects {
 				break
 			}
 			must(t, err)
-			if object.Object == nil {
+			if object.Object == nil || slices.Contains([]string{"Application", "HelmRelease"}, object.GetKind()) { // releases are roots too
 				continue
 			}
 			if object.GetKind() != "Namespace" && (root.Overrides || object.GetNamespace() == "") {
 				object.SetNamespace(cmp.Or(root.Namespace, "default"))
 			}
+			r.track(object, root)
 			key := object.GetKind() + " " + object.GetNamespace() + "/" + object.GetName()
 			if objects[key] != nil {
 				t.Fatalf("environment %s deploys %s twice", environment, key)
@@ -61,6 +62,9 @@ var kustomizeSchema sync.Mutex
 func (r *Repository) build(t testing.TB, root Root) string {
 	t.Helper()
 	dir := r.Path(root.Dir)
+	if root.Release != "" {
+		dir = cmp.Or(r.remoteChart, dir)
+	}
 	has := func(name string) bool {
 		_, err := os.Stat(filepath.Join(dir, name))
 		return err == nil
@@ -78,7 +82,8 @@ func (r *Repository) build(t testing.TB, root Root) string {
 	case has("Chart.yaml"):
 		chart, err := loader.Load(dir)
 		must(t, err)
-		values, err := util.ToRenderValues(chart, nil, common.ReleaseOptions{Name: chart.Name(), Namespace: root.Namespace}, nil)
+		release := common.ReleaseOptions{Name: cmp.Or(root.Release, chart.Name()), Namespace: root.Namespace}
+		values, err := util.ToRenderValues(chart, root.Values, release, nil)
 		must(t, err)
 		templates, err := engine.Render(chart, values)
 		must(t, err)

@@ -28,9 +28,15 @@ const (
 	Flux     Layout = "flux"     // those overlays, with a Flux Kustomization for each
 	Argo     Layout = "argo"     // those overlays or plain directories, with an Argo CD Application for each
 	Charts   Layout = "charts"   // a local chart for each team, with Argo CD Applications
+
+	AppOfApps    Layout = "app-of-apps"   // one shared chart, with an Application for each workload
+	HelmReleases Layout = "helm-releases" // one remote chart, with a HelmRelease for each workload
 )
 
-// Layouts lists all layouts.
+// ReleaseLayouts have no file in which a workload can be edited. Their mesh must come from a snapshot.
+var ReleaseLayouts = []Layout{AppOfApps, HelmReleases}
+
+// Layouts lists the other layouts.
 var Layouts = []Layout{Plain, Teams, Overlays, Flux, Argo, Charts}
 
 // Selected is the environment that a test updates.
@@ -59,9 +65,14 @@ type Repository struct {
 	Input  []string
 	Target string
 
-	options Options
-	random  *rand.Rand
-	files   map[string]string
+	// Variables are the values of a Secret that Flux substitutes. They can be nil.
+	Variables map[string]string
+
+	remoteChart string // a directory outside the repository
+	hasHub      bool   // Argo CD runs in a management cluster
+	options     Options
+	random      *rand.Rand
+	files       map[string]string
 }
 
 // Team owns a namespace of the same name.
@@ -95,10 +106,14 @@ func New(t testing.TB, o Options) *Repository {
 	t.Helper()
 	r := &Repository{
 		Dir: t.TempDir(), Environments: map[string][]Root{}, options: o, files: map[string]string{},
-		random: rand.New(rand.NewPCG(o.Seed, uint64(slices.Index(Layouts, o.Layout)))),
+		random: rand.New(rand.NewPCG(o.Seed, uint64(slices.Index(slices.Concat(Layouts, ReleaseLayouts), o.Layout)))),
 	}
 	r.addTeams()
-	r.addLayout()
+	if r.HasReleases() {
+		r.addReleases(t)
+	} else {
+		r.addLayout()
+	}
 	for name, text := range r.files {
 		r.Write(t, name, text)
 	}
@@ -138,6 +153,9 @@ func (r *Repository) Traffic() string {
 	var text strings.Builder
 	for _, c := range r.Calls {
 		fmt.Fprintf(&text, "%s,%s,%s\n", c.From.Name, c.From.Prefix+c.Client, c.Host())
+	}
+	if r.Variables != nil {
+		fmt.Fprintf(&text, "%s,%s,api.%s\n", r.Teams[1].Name, r.Teams[1].Apps[0], r.Variables["DOMAIN"])
 	}
 	return text.String()
 }

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -32,7 +33,11 @@ type Root struct {
 // Deployer is a Flux Kustomization, an Argo CD Application, a release, or a kustomization, chart or directory that nothing refers to.
 type Deployer struct {
 	// Controller is the resource or release that shows that the root is deployed. It is nil if that is only assumed.
-	Controller  *result.Ref
+	Controller *result.Ref
+	// Manifest is the resource that Controller names, or zero.
+	Manifest source.Document
+	// Parent is the index of the deployer that has Manifest, or -1.
+	Parent      int
 	Destination string // the cluster; empty for the one in which the controllers run
 	ClusterDir  string // the clusters/NAME directory from which it is reached; can be empty
 	Selected    bool   // by Settings.Destination
@@ -45,7 +50,8 @@ type Deployer struct {
 	// PublicVariables are the Flux variables whose values are in the repository, in plain text.
 	PublicVariables []string
 
-	Failure    string            // why it cannot be rendered; empty if it can
+	Failure    string // why it cannot be rendered; empty if it can
+	Releases   []release.Release
 	Unrendered []release.Release // the parts that Documents omits
 	NoPruning  string            // why removed resources stay in the cluster; empty if they do not
 }
@@ -72,14 +78,33 @@ func (r *run) listDeployers(roots []*entry, steps []*step) {
 		dir := e.path.Dir()
 		if _, isKnown := directories[dir.Key()]; !isKnown {
 			directories[dir.Key()] = len(list)
-			list = append(list, Deployer{Selected: true, Root: Root{Dir: dir, Layout: PlainFiles}})
+			list = append(list, Deployer{Parent: -1, Selected: true, Root: Root{Dir: dir, Layout: PlainFiles}})
 		}
 		d := &list[directories[dir.Key()]]
 		d.Inputs = append(d.Inputs, e.key)
 		d.Files = append(d.Files, File{Name: e.name, Data: e.text, Err: e.err})
 	}
+	indexes := map[*step][]int{}
 	for _, s := range steps {
-		list = append(list, s.splitBySource(s.asDeployer())...)
+		for _, d := range s.splitBySource(s.asDeployer()) {
+			indexes[s] = append(indexes[s], len(list))
+			list = append(list, d)
+		}
+	}
+	for _, s := range steps {
+		parent := -1
+		if directory, isListed := directories[s.entry.path.Dir().Key()]; isListed && s.entry.kind == fileEntry && !s.entry.selfManaged {
+			parent = directory
+		}
+		isController := func(doc source.Document) bool { return doc.Source == s.controller.Source }
+		for i, index := range indexes[cmp.Or(s.parent, s.entry.own)] {
+			if s != s.entry.own && (i == 0 || slices.ContainsFunc(list[index].Documents, isController)) {
+				parent = index
+			}
+		}
+		for _, index := range indexes[s] {
+			list[index].Parent = parent
+		}
 	}
 	*r.deployers = list
 }
@@ -87,6 +112,8 @@ func (r *run) listDeployers(roots []*entry, steps []*step) {
 func (s *step) asDeployer() Deployer {
 	d := Deployer{Destination: s.destination, Selected: s.isSelected(), Root: s.findRoot(), Documents: s.docs, NoPruning: s.noPruning}
 	d.PublicVariables = s.substitution.public
+	d.Manifest = s.controller
+	d.Releases = s.releases
 	d.ClusterDir = clusterDirectory(s.entry.path).Key()
 	if s.controller.Kind != "" || s.entry.kind == releaseEntry {
 		d.Controller = s.managedBy()

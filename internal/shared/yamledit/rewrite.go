@@ -146,7 +146,14 @@ func (d *Document) replaceField(mapping *yaml.Node, i int, value any) {
 		if comment := key.LineComment + old.LineComment; comment != "" {
 			entry = strings.Replace(entry, "\n", " "+comment+"\n", 1)
 		}
-		d.replace(d.start(key), d.entryEnd(mapping, i), entry)
+		end := d.entryEnd(mapping, i)
+		if old.Tag == "!!null" && old.Value == "" || isFlow(old) && len(old.Content) == 0 { // the comments below an empty value stay
+			end = d.nextLine(d.start(key))
+		}
+		if isFlow(old) {
+			end = max(end, d.nextLine(d.end(old)-1))
+		}
+		d.replace(d.start(key), end, entry)
 	}
 }
 
