@@ -39,9 +39,14 @@ func TestURLSchemes(t *testing.T) {
 					meshtest.Object("Service", "jobs/broker", "selector: {app: broker}", "ports: [{name: "+name+", port: 5672}]"))
 				return file
 			}
-			status, out, errs := run(t, "diff", withPort(test.before, ""), withPort(test.after, test.added), "--fail-on", "lost")
-			if status != test.want {
-				t.Errorf("status %d, want %d:\n%s%s", status, test.want, out, errs)
+			seen := filepath.Join(t.TempDir(), "seen.csv")
+			write(t, seen, "jobs,worker,broker.jobs.svc.cluster.local\njobs,absent,broker.jobs.svc.cluster.local\n")
+			args := []string{"diff", withPort(test.before, ""), withPort(test.after, test.added), "--fail-on", "lost"}
+			for _, traffic := range [][]string{nil, {"--traffic", seen}} {
+				status, out, errs := run(t, append(args, traffic...)...)
+				if status != test.want {
+					t.Errorf("%v: status %d, want %d:\n%s%s", traffic, status, test.want, out, errs)
+				}
 			}
 		})
 	}

@@ -27,9 +27,11 @@ func ClustersIn(filter *snapshot.EnvoyFilter) [][]string {
 // AuthorizerSource returns the EnvoyFilter patch or the mesh setting that makes a proxy send check requests to a cluster.
 func (f *Finder) AuthorizerSource(p *mesh.Proxy, cluster string) result.Cause {
 	text := "this configuration sends external authorization checks to " + cluster
-	for _, c := range f.ways.Network().Callouts().OfFilters(p) {
-		if c.Cluster == cluster {
-			return result.Cause{Object: c.Source, Field: c.Field, Text: text}
+	for _, filter := range dataplane.EnvoyFiltersOf(p) {
+		for i, clusters := range ClustersIn(filter) {
+			if slices.Contains(clusters, cluster) {
+				return result.Cause{Object: filter.Ref(), Field: fmt.Sprintf("spec.configPatches[%d].patch.value", i), Text: text}
+			}
 		}
 	}
 	return f.MeshSetting(p.View, "extensionProviders", text)

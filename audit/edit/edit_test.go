@@ -45,7 +45,8 @@ func TestApply(t *testing.T) {
 				return *s.Services[0].Spec.Ports[0].AppProtocol + s.Services[0].Spec.Ports[0].Name
 			}, "httph2c"},
 		{result.Fix{Object: result.Ref{Kind: "Namespace", Name: "a"}, Field: "metadata.labels", YAML: "mesh: watched"},
-			func(s *snapshot.Snapshot) any { return s.Namespaces[0].Labels }, "istio-injection: enabled\nmesh: watched"},
+			func(s *snapshot.Snapshot) any { return s.Namespaces[0].Labels },
+			"istio-injection: enabled\nkubernetes.io/metadata.name: a\nmesh: watched"}, // the API server sets the second label
 		{result.Fix{Object: result.Ref{Kind: "DestinationRule", Namespace: "a", Name: "web"}, Field: "spec.subsets", YAML: "- {name: v1, labels: {version: v1}}"},
 			func(s *snapshot.Snapshot) any { return s.DestinationRules[0].Spec.GetSubsets()[0].GetLabels() }, "version: v1"},
 		{result.Fix{Object: result.Ref{Kind: "DestinationRule", Namespace: "a", Name: "web"}, Field: "metadata", YAML: "namespace: z"},

@@ -56,7 +56,9 @@ type standInRequest struct {
 
 func newStandIns(c *classifier) *standIns {
 	s := &standIns{classifier: c, results: map[standInRequest]bool{}}
-	separate := &classifier{Comparison: c.Comparison, ctx: c.ctx, egress: c.egress, lostCallouts: c.lostCallouts} // its gaps are not reported
+	separate := &classifier{ // its gaps are not reported
+		Comparison: c.Comparison, ctx: c.ctx, egress: c.egress, lostCallouts: c.lostCallouts, witnesses: c.witnesses,
+	}
 	s.applyRules = func(v *verdict) {
 		for _, rule := range outcomeRules {
 			rule(separate, v)
