@@ -20,6 +20,7 @@ func valuesOf(t *testing.T, setting string, flags ...string) settings.Values {
 	t.Helper()
 	f, g := &diffFlags{}, &global{config: genericclioptions.NewConfigFlags(false), quiet: true}
 	cmd := f.command(g)
+	g.command = cmd
 	g.config.AddFlags(cmd.Flags())
 	writeErr := os.WriteFile(settings.FileName, []byte("environments: {prod: {"+setting+"}}"), 0o600)
 	parseErr := cmd.Flags().Parse(append(flags, "--environment=prod"))
@@ -44,6 +45,7 @@ func valuesOf(t *testing.T, setting string, flags ...string) settings.Values {
 		t.Fatal(err)
 	}
 	e.Sides = input.Sides{
+		Traffic: s.Traffic,
 		Options: input.Options{Options: s.Options.Options, Inject: s.Inject, Remotes: s.Remotes},
 		On:      s.On, HeadDefaults: overrides.On(s.HeadDefaults),
 	}
@@ -55,9 +57,13 @@ func TestEachKeyEqualsItsFlag(t *testing.T) {
 	if err := os.WriteFile("mesh.yaml", []byte("enableTracing: true"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	err := os.WriteFile("calls.csv", []byte("shop,web,cart.shop"), 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
 	samples := map[string]string{
 		"recursive": "true", "istio-version": "1.30.1", "mesh-config": "mesh.yaml", "set-env": "A=b,c", "var": "A=b,c", "jwks-bytes": "99",
-		"chart-dir": ".", "known-host": "charts.example.com", "remote": "east=dir", "namespace": "shop",
+		"chart-dir": ".", "known-host": "charts.example.com", "remote": "east=dir", "namespace": "shop", "traffic": "calls.csv",
 	}
 	withoutFlag := []string{"lint-fail-on", "capacity-fail-on", "releases", "environments", "default-environment"}
 	for _, key := range slices.Concat(settings.PathKeys, settings.Keys) {

@@ -69,7 +69,7 @@ func TestDocTranscripts(t *testing.T) {
 			if slices.Contains([]string{"diff", "verify", "explain", "lint"}, args[0]) && !slices.Contains(args, "--host") {
 				want = plugin.ExitYes // these transcripts demonstrate a failure
 			}
-			status, out, errs := run(t, args...)
+			status, out, errs := runWithHeader(t, args...)
 			if status != want {
 				t.Errorf("%s: %s: exit code %d, want %d\n%s", file, command, status, want, errs)
 				return block

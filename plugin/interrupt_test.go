@@ -31,7 +31,7 @@ func TestInterrupted(t *testing.T) {
 	}()
 	select {
 	case status := <-ended:
-		if status != plugin.ExitUnread || out.Len() > 0 || !strings.HasPrefix(errs.String(), "error: interrupted: ") {
+		if status != plugin.ExitUnread || out.String() != "Mesh: demo shop\n" || !strings.HasPrefix(errs.String(), "error: interrupted: ") {
 			t.Errorf("exit status %d\n%s%s", status, out.String(), errs.String())
 		}
 	case <-time.After(20 * time.Second):

@@ -48,7 +48,16 @@ func onClusterOf(t *testing.T, objects string, fail func(http.ResponseWriter, *h
 	return status, stdout, stderr, server
 }
 
+var reportHeader = regexp.MustCompile(`\AMesh: .*\n( {6}.*\n)*(Traffic: .*\n( {9}.*\n)*)?`)
+
+// run returns the output without its header, which names temporary files.
 func run(t *testing.T, args ...string) (status int, stdout, stderr string) {
+	t.Helper()
+	status, stdout, stderr = runWithHeader(t, args...)
+	return status, reportHeader.ReplaceAllString(stdout, ""), reportHeader.ReplaceAllString(stderr, "")
+}
+
+func runWithHeader(t *testing.T, args ...string) (status int, stdout, stderr string) {
 	t.Helper()
 	var out, errs bytes.Buffer
 	streams := genericiooptions.IOStreams{In: strings.NewReader(""), Out: &out, ErrOut: &errs}
@@ -128,7 +137,7 @@ func TestLiveEqualsFiles(t *testing.T) {
 	files = regexp.MustCompile(`  defined in .*\n`).ReplaceAllString(files, "") // A cluster has no file names.
 	files = strings.ReplaceAll(files, " --filename "+file, "")
 	table := func(s string) string { text, _, _ := strings.Cut(s, "\nLimitations"); return text }
-	if diff := cmp.Diff("Mesh: context c\n"+strings.SplitN(table(files), "\n", 2)[1], table(live)); diff != "" {
+	if diff := cmp.Diff(table(files), table(reportHeader.ReplaceAllString(live, ""))); diff != "" {
 		t.Errorf("-files +live:\n%s", diff)
 	}
 	for agent := range server.Agents {

@@ -26,7 +26,7 @@ spec: {ports: [{name: a, port: 1}, {name: b, port: 2}, {name: c, port: 3}, {name
 	file := filepath.Join(t.TempDir(), "mesh.yaml")
 	write(t, file, mesh.String())
 	_, out, errs := run(t, "scope", "-f", file, "--inject", "all")
-	for _, want := range []string{`WHY\nService team-00/wide .*\n20 Services in 20 namespaces `, `\n20 +in team-00, team-01 \+18 `} {
+	for _, want := range []string{`WHY\nService team-00/wide .*\n20 other Services `, `\n20 +in team-00, team-01 \+18 `} {
 		if !regexp.MustCompile(want).MatchString(out) {
 			t.Errorf("no match for %q:\n%s%s", want, out, errs)
 		}

@@ -35,10 +35,10 @@ func TestCommandsOfSuggestWork(t *testing.T) {
 		"--demo=gateway-api":                          "suggest diff",
 		"--demo -n billing --per workload":            "suggest diff",
 		"--demo --canary deploy/catalog-v2":           "suggest diff",
-		"-f mesh -R --traffic t.csv --all":            "snapshot suggest diff",
-		"-k mesh --traffic t.csv -n shop --exact":     "snapshot suggest diff",
-		"--on all.yaml -f all.yaml --traffic t.csv":   "suggest diff",
-		"--traffic t.csv --top 1 --context c --force": "snapshot suggest diff scope",
+		"-f mesh -R --traffic t.csv --all":            "snapshot suggest diff suggest",
+		"-k mesh --traffic t.csv -n shop --exact":     "snapshot suggest diff suggest",
+		"--on all.yaml -f all.yaml --traffic t.csv":   "suggest diff suggest",
+		"--traffic t.csv --top 1 --context c --force": "snapshot suggest diff scope suggest",
 	} {
 		t.Run(args, func(t *testing.T) {
 			t.Chdir(t.TempDir())
