@@ -13,8 +13,12 @@ export CGO_ENABLED GOFLAGS
 .DEFAULT_GOAL := help
 .PHONY: compat lint-modules fuzz bench dist dist-check e2e e2e-build e2e-dist e2e-krew vuln help build demo test race lint vet tidy generate check-generate check conformance conformance-build conformance-full conformance-record pushes-record clean
 
+##@ Everyday
+
 help: ## List the targets
-	@awk -F':.*## ' '/^[a-z0-9-]+:.*## /{printf "  %-19s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F':.*## ' '/^##@ / { group = substr($$0, 5); if (!(group in text)) order[n++] = group } \
+	  /^[a-z0-9-]+:.*## / { text[group] = text[group] sprintf("  %-19s %s\n", $$1, $$2) } \
+	  END { for (i = 0; i < n; i++) printf "%s%s:\n%s", i ? "\n" : "", order[i], text[order[i]] }' $(MAKEFILE_LIST)
 
 # The jobs that init writes pin this commit.
 COMMIT = $(shell test -e .git && git rev-parse -q --verify HEAD)
@@ -34,6 +38,8 @@ demo: build ## Run the plugin on the built-in demo mesh
 # make lint vets what is tested here. Collecting garbage less often saves CPU time, and the soft limit bounds the memory that this takes.
 test: ## Run the tests (MESH_AUDIT_TEST_THOROUGH=1 runs more random cases, as CI does)
 	GOGC=1600 GOMEMLIMIT=1500MiB $(GO) test -vet=off -timeout 30m $(PKGS)
+
+##@ More checks
 
 .PHONY: test-shortcuts
 test-shortcuts: ## Run the scripts with edits.NoShortcuts, which must not change their output
@@ -56,9 +62,13 @@ LINTER  ?= $$($(TOOL) -n golangci-lint)
 # The linter's cache stores absolute paths, so checkouts that share one report each other's files.
 export GOLANGCI_LINT_CACHE ?= $(CURDIR)/bin/.lint-cache
 
+##@ Everyday
+
 lint: ## Lint the main module
 	$(LINTER) run
 	$(LINTER) run --enable-only $(STRICT) --new-from-rev $(RELEASE)
+
+##@ More checks
 
 lint-modules: ## Lint new code in the conformance and e2e modules
 	linter=$(LINTER) && for module in conformance e2e; do \
@@ -95,11 +105,17 @@ vet: ## Vet the modules that make lint does not cover
 tidy: ## Check that each module's go.mod is tidy
 	for module in . tools conformance e2e; do $(GO) -C $$module mod tidy -diff || exit 1; done
 
+##@ Everyday
+
 generate: ## Regenerate the generated documents
 	$(GO) generate $(PKGS)
 
+##@ More checks
+
 check-generate: generate ## Fail if a generated document is not current
 	git diff --exit-code -- docs
+
+##@ Everyday
 
 check: tidy lint check-generate test test-shortcuts compat race ## Run the CI checks that need only Go
 
@@ -111,6 +127,8 @@ $(WEB)/node_modules/.package-lock.json: $(WEB)/package-lock.json
 	cd $(WEB) && npm ci --ignore-scripts --no-audit --no-fund
 
 page page-check page-test picture: $(WEB)/node_modules/.package-lock.json
+
+##@ HTML report
 
 page: ## Bundle the script and stylesheet of the HTML report
 	cd $(WEB) && npm run -s build
@@ -132,6 +150,8 @@ SEEDS   ?= 50
 FULL    ?= 2000
 BASE    ?= $(shell date +%s)
 
+##@ Real Istio and Kubernetes
+
 conformance-build: build ## Build istiod's generator and the conformance tools (needs the Go module proxy)
 	$(GO) build -o bin/ ./internal/dev/messages
 	cd conformance && $(GO) build -o bin/ ./cmd/...
@@ -141,6 +161,8 @@ PLATFORMS ?=
 IMAGE     ?= ghcr.io/$(shell echo '$(REPOSITORY)' | tr A-Z a-z):$(VERSION)
 # The first container builder that works.
 BUILDER   ?= $(shell for name in docker podman buildah; do $$name info > /dev/null 2>&1 && echo $$name && break; done)
+
+##@ Release
 
 .PHONY: archives image
 dist: archives ## Build a release: the archives and, if Docker, Podman or Buildah is available, the container image
@@ -180,6 +202,8 @@ e2e-krew:
 	cd e2e && for name in krew validate-krew-manifest; do \
 	  $(LINK) -ldflags '-s -w' sigs.k8s.io/krew/cmd/$$name bin/$$name || exit 1; done
 
+##@ Real Istio and Kubernetes
+
 e2e-build: e2e-kubernetes e2e-krew ## Build the API server, controller manager, kubectl, krew and istiod that make e2e runs, to e2e/bin
 	cd e2e && $(LINK) -ldflags '-s -w' go.etcd.io/etcd/server/v3 bin/etcd
 	cd conformance && for main in istio.io/istio/pilot/cmd/pilot-discovery istio.io/istio/istioctl/cmd/istioctl; do \
@@ -197,12 +221,18 @@ e2e: build ## Run the plugin against a real API server, kubectl, krew and istiod
 gateway-conformance: build e2e-build ## Check predictions against the Gateway API conformance suite
 	cd e2e && $(GO) test -vet=off -count=1 -timeout 20m -v -run TestGatewayConformance . -gateway-conformance
 
+##@ Release
+
 dist-check: ## Build the release, and test each installation method and the generated CI jobs (needs the tools of .ci/install)
 	$(MAKE) -j 2 archives e2e-krew
 	cd e2e && MESH_AUDIT_REPOSITORY=$(REPOSITORY) MESH_AUDIT_PLATFORMS='$(PLATFORMS)' $(GO) test -vet=off -count=1 -timeout 30m ./release
 
+##@ More checks
+
 vuln: ## Check dependencies for known vulnerabilities (needs the network)
 	$(TOOL) govulncheck ./...
+
+##@ Real Istio and Kubernetes
 
 # The judge is lenient: the regressions api-* set fields together that Istio's
 # validation refuses, to have them all judged.
@@ -245,6 +275,8 @@ ztunnel-conformance: conformance-build ## Compare the request simulation with re
 	  -cni-rules "$$($(GO) list -m -f '{{.Dir}}' istio.io/istio)/cni/pkg/iptables/testdata/default.golden" -seed $(ZTUNNEL_SEED) -n $(ZTUNNEL_MESHES)
 	$(GO) test -vet=off -count=1 -v -run TestZtunnelRecordings ./audit/explain -ztunnel-recordings $(CURDIR)/conformance/bin/ztunnel-seeds
 
+##@ Recordings
+
 # A measurement mostly waits for Envoy to become idle, so several run concurrently. An interrupted run resumes from bin/shapes.
 .PHONY: proxy-memory proxy-memory-fit
 proxy-memory: conformance-build ## Measure real Envoys again and fit the proxy memory model (needs ENVOY=BINARY, and root or sudo)
@@ -268,6 +300,8 @@ pushes-record: conformance-build ## Record the pushes that istiod sends after ea
 
 BENCH     ?= .
 BENCHTIME ?= 2x
+
+##@ More checks
 
 bench: ## Run the benchmarks of every stage on large meshes, and istiod's own generators on the same meshes
 	$(GO) test -run - -bench '$(BENCH)' -benchmem -benchtime $(BENCHTIME) -timeout 2h ./internal/dev/bigmesh

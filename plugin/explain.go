@@ -28,6 +28,7 @@ the request enters the mesh through that gateway. FROM can also be kube-apiserve
 TARGET is one of:
   URL          An http, https, grpc, grpcs, tls or tcp URL. For gRPC, the path is /Service/Method.
   HOST[:PORT]  A request in the protocol that the port declares.
+  NS/NAME      A Service or workload, named as in scope, unless the first word is a host.
   RESOURCE     The name of a listener or cluster, to see why the proxy does or does not receive it.
 
 The host WORKLOAD.NAMESPACE.pod stands for the address of a pod.
