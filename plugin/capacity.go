@@ -158,7 +158,7 @@ func (f *capacityFlags) run(ctx context.Context, g *global, whatIf capacity.What
 	}
 	bar := g.newProgress()
 	question := capacity.Question{WhatIf: whatIf, Scrapes: scrapes, Monitored: monitored, Calibration: calibration}
-	answer, err := estimate(ctx, in, proposal, question, bar.proxies("measuring possible savings"))
+	answer, err := f.estimate(ctx, in, proposal, question, bar)
 	bar.done()
 	if err != nil {
 		return unreadError(err)
@@ -263,16 +263,22 @@ func (f *inputFlags) predict(ctx context.Context, g *global, q *capacity.Questio
 	}
 	g.warnOfRemoteProfile(in)
 	bar := g.newProgress()
-	now, err := audit.Run(in.Snapshot, audit.Options{Brief: true, Sizes: true, Progress: func(done, total int) {
-		bar.printf("computing configuration: %d of %d proxies", done, total)
-	}})
+	err = addSizes(q, in, bar)
 	bar.done()
 	if err != nil {
 		return nil, unreadError(err)
 	}
+	return in, nil
+}
+
+func addSizes(q *capacity.Question, in *input.Mesh, bar *progress) error {
+	now, err := audit.Run(in.Snapshot, audit.Options{Brief: true, Sizes: true, Progress: bar.proxies("computing configuration")})
+	if err != nil {
+		return err
+	}
 	now.Diagnostics = in.Diagnostics
 	q.Snapshot, q.Audit = in.Snapshot, now
-	return in, nil
+	return nil
 }
 
 // meshes reads the mesh that is meant, and it with the files that are proposed; nil:
@@ -286,8 +292,25 @@ func (f *capacityFlags) meshes(ctx context.Context, g *global) (in, proposal *in
 	return head, nil, nil
 }
 
-// estimate audits the mesh as it is, with the proposal, and with each change that suggest proposes.
-func estimate(
+// estimate omits the recommendations unless the report shows them, because they cost several predictions for each cluster.
+func (f *capacityFlags) estimate(
+	ctx context.Context, in, proposal *input.Mesh, q capacity.Question, bar *progress,
+) (*result.Capacity, error) {
+	if mayBeBrief := f.output == "" && !f.all && proposal == nil; mayBeBrief {
+		err := addSizes(&q, in, bar)
+		if err != nil {
+			return nil, err
+		}
+		answer := capacity.Estimate(q)
+		if !report.ShowsRecommendations(answer) {
+			return answer, nil
+		}
+	}
+	return estimateSavings(ctx, in, proposal, q, bar.proxies("measuring possible savings"))
+}
+
+// estimateSavings audits the mesh as it is, with the proposal, and with each change that suggest proposes.
+func estimateSavings(
 	ctx context.Context, in, proposal *input.Mesh, q capacity.Question, progress func(done, total int),
 ) (*result.Capacity, error) {
 	options := audit.Options{

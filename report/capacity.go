@@ -75,7 +75,7 @@ func capacityParts(c *result.Istiod, all, brief bool) []part {
 	if c.Verdict != result.NothingToJudge {
 		parts = append(parts, scenarios(c.Cases))
 	}
-	if c.Verdict != result.NothingToJudge && (!brief || c.Scraped != nil) {
+	if showsRecommendations(c, brief) {
 		parts = append(parts, recommendations(c))
 	}
 	if c.Scraped != nil {
@@ -88,6 +88,16 @@ func capacityParts(c *result.Istiod, all, brief bool) []part {
 		parts = append(parts, figures(c, all))
 	}
 	return parts
+}
+
+// ShowsRecommendations reports whether Capacity prints any recommendations without the option All.
+// The result does not depend on them, so they can be computed afterward.
+func ShowsRecommendations(c *result.Capacity) bool {
+	return slices.ContainsFunc(c.Istiods, func(istiod result.Istiod) bool { return showsRecommendations(&istiod, needsNoAction(&istiod)) })
+}
+
+func showsRecommendations(c *result.Istiod, brief bool) bool {
+	return !c.External && c.Verdict != result.NothingToJudge && (!brief || c.Scraped != nil)
 }
 
 // needsNoAction reports whether every scenario fits, and the user asked about no change or calibration.
