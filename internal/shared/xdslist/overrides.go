@@ -1,7 +1,7 @@
 package xdslist
 
 import (
-	"cmp"
+	"iter"
 	"slices"
 	"strings"
 
@@ -15,6 +15,7 @@ func IsLong(r *result.Resource) bool { return len(r.SharedParts) >= 16 }
 // The zero value is ready to use.
 type Filter struct {
 	positions map[namedList][]int
+	segments  map[string]*Segments[*result.Part, []int] // by resource
 }
 
 type namedList struct {
@@ -27,11 +28,7 @@ func (f *Filter) Select(r *result.Resource, test func(*result.Part) bool) (parts
 	key := namedList{r.Name, KeyOfParts(r)}
 	positions, known := f.positions[key]
 	if !known {
-		for i, part := range Listed(r) {
-			if test(part) {
-				positions = append(positions, i)
-			}
-		}
+		positions = f.selectListed(r, test)
 	}
 	if !known && IsLong(r) {
 		if f.positions == nil {
@@ -56,10 +53,38 @@ func (f *Filter) Select(r *result.Resource, test func(*result.Part) bool) (parts
 	return parts
 }
 
+// selectListed returns the positions of the parts that pass a test, without the overrides.
+func (f *Filter) selectListed(r *result.Resource, test func(*result.Part) bool) (positions []int) {
+	passing := func(parts iter.Seq2[int, *result.Part]) (offsets []int) {
+		for i, part := range parts {
+			if test(part) {
+				offsets = append(offsets, i)
+			}
+		}
+		return offsets
+	}
+	if isShort(len(r.SharedParts)) {
+		return passing(Listed(r))
+	}
+	if f.segments == nil {
+		f.segments = map[string]*Segments[*result.Part, []int]{}
+	}
+	if f.segments[r.Name] == nil {
+		f.segments[r.Name] = &Segments[*result.Part, []int]{}
+	}
+	for start, offsets := range f.segments[r.Name].Of(r.SharedParts, func(parts []*result.Part) []int { return passing(slices.All(parts)) }) {
+		for _, offset := range offsets {
+			positions = append(positions, start+offset)
+		}
+	}
+	return positions
+}
+
 // Comparer narrows down the comparison of many pairs of resources. It compares a pair of lists that they share only once.
 // The zero value is ready to use.
 type Comparer struct {
 	differing map[[2]PartsKey][]string // the names of virtual hosts
+	similar   Pairs[result.Part]
 }
 
 // Candidates returns the parts of two resources in order, but can omit pairs of virtual hosts that are the same.
@@ -71,11 +96,7 @@ func (c *Comparer) Candidates(a, b *result.Resource, same func(x, y *result.Part
 	key := [2]PartsKey{KeyOfParts(a), KeyOfParts(b)}
 	names, known := c.differing[key]
 	if !known {
-		for old, current := range VirtualHostsByName(a.SharedParts, b.SharedParts) {
-			if old == nil || current == nil || !same(old, current) {
-				names = append(names, cmp.Or(old, current).Name)
-			}
-		}
+		names = c.similar.names(a.SharedParts, b.SharedParts, func(part *result.Part) string { return part.Name }, same)
 		if c.differing == nil {
 			c.differing = map[[2]PartsKey][]string{}
 		}
