@@ -242,6 +242,7 @@ conformance: conformance-build ## Compare with istiod's own generators: samples,
 	  bin/genmesh -shape all -o bin/shapes && bin/samples -o bin/samples-meshes
 	cd conformance && for seed in 1 2 3 4 5 6; do bin/genmesh -clusters -seed $$seed -n 1 -o bin/seeds || exit 1; done
 	cd conformance && for seed in 11 17 19 29 34 35; do bin/genmesh -ambient -seed $$seed -n 1 -o bin/seeds || exit 1; done
+	$(GO) run ./internal/dev/meshtest/cmd -n 18 -o conformance/bin/seeds
 	$(CONFORM) -messages ../bin/messages -lenient -bytes-bars -rules rules.md $(addprefix ../,$(CASES) $(REGRESS)) bin/shapes/* bin/seeds/* bin/samples-meshes/*
 
 conformance-full: conformance-build ## Compare on $(FULL) random meshes with fresh seeds (BASE=N starts at seed N; an interrupted run resumes)

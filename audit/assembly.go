@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
 	"github.com/mesh-audit/mesh-audit/internal/predict/cost"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // assembly joins the revisions' projections to one audit.
@@ -23,11 +24,8 @@ type assembly struct {
 	objects map[objectKey]uint32 // indexes in out.Objects; nil: without details
 	sizes   bool                 // Options.Sizes
 
-	excluded map[string][]scope.Exclusion // by scope ID
-	lastUses struct {                     // see uses
-		first   *result.Ref
-		indexes []uint32
-	}
+	excluded   map[string][]scope.Exclusion         // by scope ID
+	commonUses map[xdslist.Key[result.Ref]][]uint32 // see uses
 }
 
 // add takes a projection in; number tells the audit's number of a reason of it;
@@ -36,6 +34,7 @@ func (a *assembly) add(view *mesh.View, p *xds.Projection, number func(result.Re
 	a.out.Gaps = append(a.out.Gaps, p.Gaps...)
 	moved := map[*result.Resource]bool{}
 	movedLists := map[listKey]bool{}
+	var seen xdslist.Seen[*result.Resource]
 	renumber := func(r *result.Resources) {
 		if number == nil {
 			return
@@ -46,7 +45,7 @@ func (a *assembly) add(view *mesh.View, p *xds.Projection, number func(result.Re
 				continue
 			}
 			movedLists[listKey{&list[0], len(list)}] = true
-			for _, res := range list {
+			for _, res := range seen.Add(list) {
 				if moved[res] {
 					continue
 				}

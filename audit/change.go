@@ -201,6 +201,7 @@ func sameReach(before, after *snapshot.Snapshot, key snapshot.Key) bool {
 // addUsers adds the namespaces of all routers and waypoints, and of the sidecars whose scope has one of
 // the objects: by the same rule istiod chooses whom it pushes to.
 func (c *Computation) addUsers(objects []snapshot.Key, namespaces map[string]bool) {
+	isObject := func(of result.Ref) bool { return slices.Contains(objects, inventory.KeyOf(of)) }
 	for i, view := range c.mesh.Views {
 		for _, p := range view.Proxies {
 			if p.Kind != mesh.SidecarProxy {
@@ -209,9 +210,11 @@ func (c *Computation) addUsers(objects []snapshot.Key, namespaces map[string]boo
 		}
 		for _, b := range c.batches[i] {
 			for _, s := range b.projection.Scopes {
-				if !namespaces[s.Namespace()] && slices.ContainsFunc(s.Uses(), func(of result.Ref) bool {
-					return slices.Contains(objects, inventory.KeyOf(of))
-				}) {
+				if namespaces[s.Namespace()] {
+					continue
+				}
+				common, own := s.SplitUses()
+				if slices.ContainsFunc(common, isObject) || slices.ContainsFunc(own, isObject) {
 					namespaces[s.Namespace()] = true
 				}
 			}

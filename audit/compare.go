@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
@@ -15,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // Compare tells what is different in head, of audits run with Options.Details
@@ -41,10 +43,25 @@ func (a *assembly) indexObjects() {
 
 // uses are the objects that a scope depends on, sorted.
 func (a *assembly) uses(s *xds.ScopeResult) []uint32 {
-	refs := s.Uses()
-	if len(refs) > 0 && &refs[0] == a.lastUses.first { // similar scopes share the list
-		return a.lastUses.indexes
+	common, own := s.SplitUses()
+	if len(common) == 0 {
+		return a.indexesOf(own)
 	}
+	key := xdslist.KeyOf(common)
+	if a.commonUses == nil {
+		a.commonUses = map[xdslist.Key[result.Ref]][]uint32{}
+	}
+	if a.commonUses[key] == nil {
+		a.commonUses[key] = a.indexesOf(common)
+	}
+	if len(own) == 0 {
+		return a.commonUses[key]
+	}
+	return slices.Compact(xdslist.Splice(a.commonUses[key], nil, a.indexesOf(own), cmp.Compare))
+}
+
+// indexesOf returns the sorted positions of some objects in the audit.
+func (a *assembly) indexesOf(refs []result.Ref) []uint32 {
 	var out []uint32
 	for _, ref := range refs {
 		if i, ok := a.objects[objectKey{ref.Kind, ref.Namespace, ref.Name, ref.Cluster}]; ok {
@@ -52,10 +69,7 @@ func (a *assembly) uses(s *xds.ScopeResult) []uint32 {
 		}
 	}
 	slices.Sort(out)
-	if out = slices.Clip(slices.Compact(out)); len(refs) > 0 {
-		a.lastUses.first, a.lastUses.indexes = &refs[0], out
-	}
-	return out
+	return slices.Clip(slices.Compact(out))
 }
 
 // meshConfigDigests has a digest for each top-level field that is set.

@@ -5,12 +5,14 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
 	"github.com/mesh-audit/mesh-audit/internal/predict/proxymem"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // memoryLedger estimates the memory of each proxy.
 type memoryLedger struct {
 	resolver proxymem.Resolver
 	lists    map[listKey]*countedList // scopes share most of their lists
+	segments xdslist.Segments[*result.Resource, *countedList]
 	// ofMembers is indexed like assembly.members.
 	ofMembers map[int][]result.ProxyMemory
 }
@@ -34,12 +36,22 @@ func (l *memoryLedger) count(xdsType string, list []*result.Resource) *countedLi
 	}
 	key := listKey{&list[0], len(list)}
 	if l.lists[key] == nil {
-		l.lists[key] = &countedList{Counts: proxymem.Count(xdsType, list)}
-		for _, r := range list {
-			l.lists[key].bytes += r.Bytes
+		sum := &countedList{}
+		for _, segment := range l.segments.Of(list, func(part []*result.Resource) *countedList { return countList(xdsType, part) }) {
+			sum.Add(&segment.Counts)
+			sum.bytes += segment.bytes
 		}
+		l.lists[key] = sum
 	}
 	return l.lists[key]
+}
+
+func countList(xdsType string, list []*result.Resource) *countedList {
+	counted := &countedList{Counts: proxymem.Count(xdsType, list)}
+	for _, r := range list {
+		counted.bytes += r.Bytes
+	}
+	return counted
 }
 
 func (l *memoryLedger) init() {

@@ -95,7 +95,7 @@ func TestNamespacesOverrideOneListOfVirtualHosts(t *testing.T) {
 		"colliding short name": {objects: httpEntry("a/x", "web", ""), withOwnList: "ab"},
 		"short name *":         {objects: httpEntry("a/x", "'*.b.svc.cluster.local'", ""), withOwnList: "b"},
 		"source namespace":     {objects: webRoute("match: [{sourceNamespace: b}]"), withOwnList: "b"},
-		"producer route":       {objects: httpRoute("a"), withOwnList: "a"},
+		"producer route":       {objects: httpRoute("a")},
 		"consumer route":       {objects: httpRoute("b"), withOwnList: "b"},
 		"patched routes": {withOwnList: "a", objects: meshtest.Object("EnvoyFilter", "a/retries",
 			"configPatches: [{applyTo: VIRTUAL_HOST, patch: {operation: MERGE, value: {include_attempt_count_in_response: true}}}]")},

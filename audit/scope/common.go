@@ -6,25 +6,25 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 )
 
-// Common is what the scopes of namespaces that are alike have in common: the
-// same services, egress listeners and DestinationRules, by identity. Scopes
-// with the same Common differ in their Keys only.
+// Common is the default scope of a namespace without resources of its own. Every other default scope is this one with Overrides.
 type Common struct {
 	// NamespaceMatters says that some route looks at the namespace of the
 	// proxy: sourceNamespace of a match, or semantics of the Gateway API.
 	NamespaceMatters bool
 
-	rules map[string]foundRules
-	// withOwnRoutes has the namespaces that some HTTP route treats differently from all others.
-	withOwnRoutes map[string]bool
+	imported *imported
+	rules    map[string]foundRules
+	// routesFor has the public VirtualServices that treat a namespace differently from all others.
+	routesFor map[string][]*mesh.VirtualService
+	routesTo  map[string][]*mesh.VirtualService // the public VirtualServices, by destination host
 }
 
-// HasOwnRoutes reports whether the HTTP routes of a namespace's sidecars can differ from those of other namespaces.
-func (c *Common) HasOwnRoutes(namespace string) bool { return c.withOwnRoutes[namespace] }
+// HasOwnRoutes reports whether the public routes of a namespace's sidecars can differ from those of other namespaces.
+func (c *Common) HasOwnRoutes(namespace string) bool { return len(c.routesFor[namespace]) > 0 }
 
 // Common is not nil if other namespaces' scopes may be like this one.
 func (s *Scope) Common() *Common {
-	if own := s.Overrides(); len(own.Hosts) == 0 {
+	if own := s.Overrides(); len(own.Hosts)+len(own.Routes) == 0 {
 		return own.Common
 	}
 	return nil
@@ -33,57 +33,54 @@ func (s *Scope) Common() *Common {
 // anyNamespace is not a valid name, so it has no DestinationRules and no exportTo lists it.
 const anyNamespace = "?"
 
-// commonFor returns what is common to the namespaces that import the same and have no DestinationRules of their own.
-func (s *Scoper) commonFor(in *imported) *Common {
-	known := s.commons[in]
-	if known == nil {
-		known = &Common{rules: s.selectRules(anyNamespace, in.services), withOwnRoutes: map[string]bool{}}
-		for _, e := range in.egress {
-			known.NamespaceMatters = known.NamespaceMatters || slices.ContainsFunc(e.VirtualServices, looksAtNamespace)
-			known.addSourceNamespaces(e)
-		}
-		s.commons[in] = known
+func (s *Scoper) commonFor(from source) *Common {
+	if known := s.commons[from]; known != nil {
+		return known
 	}
-	return known
-}
-
-// addSourceNamespaces records the namespaces that HTTP routes match. Gateway API routes treat only their own namespace
-// differently, which has no Common.
-func (c *Common) addSourceNamespaces(e *EgressListener) {
-	for _, vs := range e.VirtualServices {
-		for _, route := range vs.Spec.GetHttp() {
-			for _, m := range route.GetMatch() {
-				c.withOwnRoutes[m.GetSourceNamespace()] = true
+	in := s.importFor(from, nil, anyNamespace)
+	c := &Common{
+		imported: in, rules: s.selectRules(anyNamespace, in.services),
+		routesFor: map[string][]*mesh.VirtualService{}, routesTo: map[string][]*mesh.VirtualService{},
+	}
+	for _, e := range in.egress {
+		for _, vs := range e.VirtualServices {
+			for _, ns := range specialNamespaces(vs) {
+				c.routesFor[ns] = append(c.routesFor[ns], vs)
+			}
+			for _, d := range s.virtualServices.destinationsOf(vs, "") {
+				c.routesTo[d.host] = append(c.routesTo[d.host], vs)
 			}
 		}
 	}
+	c.NamespaceMatters = len(c.routesFor) > 0
+	s.commons[from] = c
+	return c
 }
 
-// looksAtNamespace reports routes that depend on the namespace of the proxy.
-func looksAtNamespace(vs *mesh.VirtualService) bool {
-	if vs.Annotations[routeSemanticsAnnotation] != "" {
-		return true
+// specialNamespaces returns the namespaces whose proxies can get other routes from a VirtualService than all others.
+func specialNamespaces(vs *mesh.VirtualService) (namespaces []string) {
+	add := func(ns string) {
+		if ns != "" && !slices.Contains(namespaces, ns) {
+			namespaces = append(namespaces, ns)
+		}
+	}
+	if gatewayAPIRoute(vs) {
+		add(vs.Namespace)
 	}
 	for _, route := range vs.Spec.GetHttp() {
 		for _, m := range route.GetMatch() {
-			if m.GetSourceNamespace() != "" {
-				return true
-			}
+			add(m.GetSourceNamespace())
 		}
 	}
 	for _, route := range vs.Spec.GetTls() {
 		for _, m := range route.GetMatch() {
-			if m.GetSourceNamespace() != "" {
-				return true
-			}
+			add(m.GetSourceNamespace())
 		}
 	}
 	for _, route := range vs.Spec.GetTcp() {
 		for _, m := range route.GetMatch() {
-			if m.GetSourceNamespace() != "" {
-				return true
-			}
+			add(m.GetSourceNamespace())
 		}
 	}
-	return false
+	return namespaces
 }

@@ -128,6 +128,9 @@ func refName(r result.Ref) string { return r.Kind + " " + r.Namespace + "/" + r.
 func (b *importer) pullIn(l *EgressListener) {
 	for _, vs := range l.VirtualServices {
 		for _, d := range b.virtualServices.destinationsOf(vs, b.ns) {
+			if b.only != nil && !b.only[d.host] {
+				continue
+			}
 			svc := b.view.Service(d.host, b.ns)
 			if svc == nil {
 				svc = b.pick(d.host)

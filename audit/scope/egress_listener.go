@@ -17,6 +17,7 @@ type importer struct {
 	from    source
 	sidecar *sidecarConfig // nil: the default scope, or a router
 	ns      string
+	only    map[string]bool // the hosts that routes can import; nil for all
 
 	services []*Service // the scope-wide set so far, one for each host
 	position map[string]int

@@ -114,15 +114,23 @@ func (b *importer) finish(egress []*EgressListener) *imported {
 	out := &imported{egress: egress, services: b.services, byHost: make(map[string]*Service, len(b.services))}
 	for _, svc := range b.services {
 		out.byHost[svc.Host] = svc
+	}
+	out.findDependence()
+	return out
+}
+
+// findDependence records whether the endpoints of any service depend on the proxy's node or locality.
+func (in *imported) findDependence() {
+	in.nodeDependent, in.localityDependent = false, false
+	for _, svc := range in.services {
 		switch svc.TrafficDistribution {
 		case "":
 		case "PreferSameNode":
-			out.nodeDependent = true
-			out.localityDependent = true
+			in.nodeDependent = true
+			in.localityDependent = true
 		default:
-			out.localityDependent = true
+			in.localityDependent = true
 		}
-		out.nodeDependent = out.nodeDependent || svc.NodeLocal
+		in.nodeDependent = in.nodeDependent || svc.NodeLocal
 	}
-	return out
 }

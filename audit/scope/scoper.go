@@ -24,8 +24,7 @@ type Scoper struct {
 
 	plains  map[plainKey]*Service
 	imports map[importsKey]*imports
-	common  map[source]*imported // of namespaces that are like others
-	commons map[*imported]*Common
+	commons map[source]*Common
 
 	gateways       gatewayMemo
 	orderDependent map[string]bool // namespaces whose routers are (TRAP-3)
@@ -42,7 +41,8 @@ func NewScoper(view *mesh.View, rec *Recorder) *Scoper {
 		view: view, rec: rec, explains: rec.Explains(), memo: map[Key]*Scope{},
 		visible: newVisibility(view), sidecars: indexSidecars(view), virtualServices: indexVirtualServices(view),
 		rules: indexRules(view), keys: indexKeys(view), waypoints: map[*mesh.Proxy]*Scope{},
-		plains: map[plainKey]*Service{}, imports: map[importsKey]*imports{}, common: map[source]*imported{}, commons: map[*imported]*Common{}, orderDependent: map[string]bool{},
+		plains: map[plainKey]*Service{}, imports: map[importsKey]*imports{}, commons: map[source]*Common{},
+		orderDependent: map[string]bool{},
 	}
 }
 

@@ -86,7 +86,9 @@ type imports struct {
 type imported struct {
 	egress   []*EgressListener
 	services []*Service
-	byHost   map[string]*Service
+	byHost   map[string]*Service // except those of common; see service
+	common   *imported           // can be nil
+	listed   []*Service          // the services before those of one host are merged; nil with a Sidecar
 
 	nodeDependent     bool // some service has an internalTrafficPolicy Local or prefers the node
 	localityDependent bool // some service has a traffic distribution
@@ -134,12 +136,8 @@ func (s *Scoper) importsOf(from source, cfg *sidecarConfig, ns string) *imports 
 		return in
 	}
 	in := &imports{}
-	if cfg == nil && s.likeOthers(from, ns) {
-		if s.common[from] == nil {
-			s.common[from] = s.importFor(from, cfg, ns)
-		}
-		in.imported = s.common[from]
-		s.override(in, ns)
+	if cfg == nil && !s.explains {
+		in = s.defaultImports(from, ns)
 	} else {
 		in.imported = s.importFor(from, cfg, ns)
 		in.rules = s.selectRules(ns, in.services)
@@ -151,34 +149,16 @@ func (s *Scoper) importsOf(from source, cfg *sidecarConfig, ns string) *imports 
 	return in
 }
 
-// likeOthers reports a namespace whose default scope has nothing of its own:
-// it sees public services and VirtualServices only, and owns no service that
-// the choice of a namespace for a host would prefer or that is hidden from itself.
-func (s *Scoper) likeOthers(from source, ns string) bool {
-	if s.explains || len(s.visible.exported[ns]) > 0 {
-		return false
-	}
-	if from == fromVisible {
-		return true
-	}
-	for _, svc := range s.visible.byNamespace[ns] {
-		if s.visible.contested[svc.Host] || !s.visible.isPublic[svc.Index] {
-			return false
-		}
-	}
-	return s.virtualServices.onlyPublic(ns)
-}
-
 // importFor computes what is imported in a namespace.
 func (s *Scoper) importFor(from source, cfg *sidecarConfig, ns string) *imported {
 	b := &importer{Scoper: s, from: from, sidecar: cfg, ns: ns, position: map[string]int{}}
 	b.tellHidden()
 	if from == fromVisible {
-		because := b.hostReasons(nil)
-		for _, svc := range s.visible.services(ns) {
-			b.add(s.plain(svc, because(svc, 0)))
-		}
-		return b.finish(nil)
+		return b.importAll(s.visible.services(ns), nil)
+	}
+	if cfg == nil {
+		routes := b.importVirtualServices(&EgressListener{}, parseEgressHosts(allHosts, ns, false))
+		return b.importAll(s.visible.services(ns), routes)
 	}
 	specs := specOf(cfg).GetEgress()
 	if len(specs) == 0 {

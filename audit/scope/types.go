@@ -49,7 +49,7 @@ func (s *Scope) Service(host string) *Service {
 	if s.imports == nil {
 		return nil
 	}
-	return s.imports.byHost[host]
+	return s.imports.service(host)
 }
 
 // DependsOn are the VirtualServices, with their delegates, and the

@@ -92,13 +92,6 @@ func gatewayAPIRoute(vs *mesh.VirtualService) bool {
 	return vs.Annotations[routeSemanticsAnnotation] == "gateway"
 }
 
-// onlyPublic reports a namespace whose mesh VirtualServices are the public
-// ones, in their common order.
-func (v *virtualServices) onlyPublic(ns string) bool {
-	key := boundTo{ns, meshGateway}
-	return len(v.private[key]) == 0 && len(v.exported[key]) == 0 && !v.gatewayAPI[ns]
-}
-
 // ordered are the VirtualServices of a gateway name for proxies of a
 // namespace, in istiod's order (VIS-8): private, exported, public. Each part
 // begins with what the namespace's own Gateway API routes made; routers do so
@@ -117,7 +110,7 @@ func (v *virtualServices) ordered(ns, gateway string, public []*mesh.VirtualServ
 		}
 		for _, own := range []bool{true, false} {
 			for _, vs := range part {
-				if (gatewayAPIRoute(vs) && vs.Namespace == ns) == own {
+				if (vs.Namespace == ns && gatewayAPIRoute(vs)) == own {
 					out = append(out, vs)
 				}
 			}

@@ -29,6 +29,8 @@ type visibility struct {
 	byNamespace map[string][]*mesh.Service // by the service's own namespace
 	// contested are host names that services of several namespaces have.
 	contested map[string]bool
+	// onlyByRoute have "~" and namespaces in exportTo. istiod lists them nowhere, but a route in those namespaces imports them.
+	onlyByRoute []*mesh.Service
 }
 
 func newVisibility(view *mesh.View) *visibility {
@@ -71,6 +73,9 @@ func (v *visibility) enter(svc *mesh.Service, private, named map[string][]*mesh.
 		return
 	}
 	if slices.Contains(exportTo, exportNone) {
+		if len(exportTo) > 1 {
+			v.onlyByRoute = append(v.onlyByRoute, svc)
+		}
 		return
 	}
 	for _, ns := range namespacesOf(exportTo, svc.Namespace) {

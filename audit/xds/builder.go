@@ -11,6 +11,7 @@ import (
 	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/xds/cluster"
 	"github.com/mesh-audit/mesh-audit/audit/xds/filter"
@@ -37,6 +38,8 @@ type Builder struct {
 	lastClusters map[commonKey]*builtClusters
 	alikeRoutes  map[commonKey]*route.Alike
 	listFans     map[xdslist.PartsKey]*run.Fan // of the lists of virtual hosts that scopes share
+	sums         xdslist.Segments[*result.Resource, listSum]
+	partFans     xdslist.Segments[*result.Part, *run.Fan]
 
 	usesWorker bool   // see UseWorker
 	earlier    *reuse // see Reuse; can be nil

@@ -39,6 +39,7 @@ type copier struct {
 	lists    map[xdslist.Key[*result.Resource]][]*result.Resource
 	parts    map[xdslist.PartsKey]*result.Resource // the first resource with the relocated parts
 	moved    map[*result.Part]*result.Part
+	segments xdslist.Segments[*result.Resource, []*result.Resource]
 }
 
 func newCopier(relocate func(result.Ref) result.Ref) *copier {
@@ -66,13 +67,21 @@ func (c *copier) list(old []*result.Resource) []*result.Resource {
 	}
 	key := xdslist.KeyOf(old)
 	if c.lists[key] == nil {
-		list := make([]*result.Resource, len(old))
-		for i, r := range old {
-			list[i] = c.resource(r)
+		list := make([]*result.Resource, 0, len(old))
+		for _, segment := range c.segments.Of(old, c.segment) {
+			list = append(list, segment...)
 		}
 		c.lists[key] = list
 	}
 	return c.lists[key]
+}
+
+func (c *copier) segment(old []*result.Resource) []*result.Resource {
+	copies := make([]*result.Resource, len(old))
+	for i, r := range old {
+		copies[i] = c.resource(r)
+	}
+	return copies
 }
 
 func (c *copier) resource(old *result.Resource) *result.Resource {

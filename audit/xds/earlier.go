@@ -46,7 +46,7 @@ func (b *Builder) Reuse(earlier *Earlier) {
 	b.earlier = &reuse{
 		Earlier: earlier, can: can, copier: newCopier(earlier.Relocate),
 		scopes: map[proxyName]earlierScope{}, sameLists: map[[2]xdslist.Key[*scope.Service]]bool{},
-		edits: map[[2]xdslist.Key[*scope.EgressListener]]*route.Edits{},
+		edits: map[[2]xdslist.Key[*scope.EgressListener]]*route.Edits{}, samePairs: make([][2]*scope.Service, len(b.run.View.Services)),
 	}
 	ids := make([]result.ReasonID, len(earlier.Reasons)) // the builder's ID plus 1; 0 if it has none yet
 	b.earlier.copier.renumber = func(id result.ReasonID) result.ReasonID {
@@ -71,6 +71,7 @@ type reuse struct {
 	can       edits.Kept
 	scopes    map[proxyName]earlierScope // by the first proxy
 	sameLists map[[2]xdslist.Key[*scope.Service]]bool
+	samePairs [][2]*scope.Service // the last services that were the same, by their Index
 	copier    *copier
 	edits     map[[2]xdslist.Key[*scope.EgressListener]]*route.Edits
 }
@@ -103,7 +104,8 @@ func (b *Builder) copyEarlier(members *scopeMembers) {
 		return
 	}
 	if e.can.Has(edits.Clusters) && sh.common.clusters == nil {
-		sh.common.clusters, sh.common.endpoints = b.listOf(s, e.copier.list(old.Resources.CDS)), b.listOf(s, e.copier.list(old.Resources.EDS))
+		sh.common.clusters = b.sharedListOf(s, e.copier.list(old.Resources.CDS))
+		sh.common.endpoints = b.sharedListOf(s, e.copier.list(old.Resources.EDS))
 	}
 	if edited := e.editsOf(old.scope, s); edited != nil {
 		sh.earlier = &earlierRoutes{old.ScopeResult, edited}
@@ -133,9 +135,17 @@ func (b *Builder) sameServices(old earlierScope, before, after []*scope.Service)
 	if !known {
 		reasons := b.run.Rec.Reasons()
 		same = slices.EqualFunc(before, after, func(x, y *scope.Service) bool {
+			pair := [2]*scope.Service{x, y}
+			if b.earlier.samePairs[y.Index] == pair {
+				return true
+			}
 			why := old.projection.reasons[x.Because]
 			why.Object = b.earlier.copier.relocate(why.Object)
-			return x.Index == y.Index && x.Host == y.Host && slices.Equal(x.Ports, y.Ports) && why == reasons[y.Because]
+			isSame := x.Index == y.Index && x.Host == y.Host && slices.Equal(x.Ports, y.Ports) && why == reasons[y.Because]
+			if isSame {
+				b.earlier.samePairs[y.Index] = pair
+			}
+			return isSame
 		})
 		b.earlier.sameLists[key] = same
 	}
@@ -144,6 +154,9 @@ func (b *Builder) sameServices(old earlierScope, before, after []*scope.Service)
 
 // editsOf calls routeEdits once for all scopes that share their egress listeners.
 func (e *reuse) editsOf(before, after *scope.Scope) *route.Edits {
+	if own := after.Overrides(); len(own.Services)+len(own.Routes) > 0 || own.Hashing {
+		return nil // overriding the common virtual hosts again costs less than comparing all routes
+	}
 	key := [2]xdslist.Key[*scope.EgressListener]{xdslist.KeyOf(before.Egress), xdslist.KeyOf(after.Egress)}
 	if _, known := e.edits[key]; !known && e.can.Has(edits.Routes) {
 		e.edits[key] = routeEdits(before, after, e.Changed)

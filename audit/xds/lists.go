@@ -21,7 +21,7 @@ type list struct {
 	resources []*result.Resource // sorted by name
 	bytes     int64
 	endpoints int
-	fan       *run.Fan
+	fans      []*run.Fan
 }
 
 // TypeFan is the Fan of a list of one xDS type.
@@ -30,18 +30,44 @@ type TypeFan struct {
 	*run.Fan
 }
 
+// listSum is a segment of a list, added up.
+type listSum struct {
+	bytes     int64
+	endpoints int
+	fan       *run.Fan
+}
+
 // listOf adds resources up.
 func (b *Builder) listOf(s *scope.Scope, resources []*result.Resource) *list {
-	l := &list{resources: resources}
-	fan := &run.Fan{}
-	add := func(host string, bytes int64) { b.run.Fans.Add(fan, b.run.ServiceID(s, host), bytes) }
-	for _, r := range resources {
-		l.bytes += r.Bytes
-		l.endpoints += r.Endpoints
-		fan.Rest += r.Divide(add)
+	sum := b.sumOf(s, resources)
+	return &list{resources: resources, bytes: sum.bytes, endpoints: sum.endpoints, fans: []*run.Fan{sum.fan}}
+}
+
+// sharedListOf is like listOf, but adds up what default scopes share only once.
+// Each resource must belong to the same services in all scopes that have it.
+func (b *Builder) sharedListOf(s *scope.Scope, resources []*result.Resource) *list {
+	if len(s.Overrides().Hosts) == 0 {
+		return b.listOf(s, resources)
 	}
-	l.fan = b.run.Fans.Done(fan)
+	l := &list{resources: resources}
+	for _, sum := range b.sums.Of(resources, func(segment []*result.Resource) listSum { return b.sumOf(s, segment) }) {
+		l.bytes += sum.bytes
+		l.endpoints += sum.endpoints
+		l.fans = append(l.fans, sum.fan)
+	}
 	return l
+}
+
+func (b *Builder) sumOf(s *scope.Scope, resources []*result.Resource) listSum {
+	sum := listSum{fan: &run.Fan{}}
+	add := func(host string, bytes int64) { b.run.Fans.Add(sum.fan, b.run.ServiceID(s, host), bytes) }
+	for _, r := range resources {
+		sum.bytes += r.Bytes
+		sum.endpoints += r.Endpoints
+		sum.fan.Rest += r.Divide(add)
+	}
+	b.run.Fans.Done(sum.fan)
+	return sum
 }
 
 // listeners are the outbound listeners of a scope's sidecars, with what is
@@ -68,7 +94,7 @@ func (b *Builder) listenersOf(s *scope.Scope, all []*listener.Listener) *listene
 			out.routeUses[r]++
 		}
 	}
-	out.list = b.listOf(s, resources)
+	out.list = b.sharedListOf(s, resources)
 	out.names = slices.Sorted(maps.Keys(out.routeUses))
 	return out
 }
@@ -86,7 +112,7 @@ type commonKey struct {
 type commonLists struct {
 	clusters, endpoints *list
 	listeners           map[listener.Key]*listeners
-	uses                func() []result.Ref // see ScopeResult.Uses
+	uses                *commonUses
 }
 
 // common finds the lists that a scope shares with others; empty ones if it
@@ -98,15 +124,18 @@ func (b *Builder) common(s *scope.Scope, p *mesh.Proxy) *commonLists {
 	}
 	known := b.commons[key]
 	if known == nil {
-		known = &commonLists{listeners: map[listener.Key]*listeners{}}
+		known = &commonLists{listeners: map[listener.Key]*listeners{}, uses: &commonUses{}}
 		b.commons[key] = known
 	}
 	overrides := s.Overrides()
-	if len(overrides.Hosts) == 0 {
+	routesConnections := slices.ContainsFunc(overrides.Routes, func(vs *mesh.VirtualService) bool {
+		return len(vs.Spec.GetTcp())+len(vs.Spec.GetTls()) > 0
+	})
+	if len(overrides.Hosts) == 0 && !routesConnections {
 		return known
 	}
-	own := &commonLists{listeners: known.listeners}
-	if overrides.Settings {
+	own := &commonLists{listeners: known.listeners, uses: known.uses}
+	if overrides.Settings || len(overrides.Services) > 0 || routesConnections {
 		own.listeners = map[listener.Key]*listeners{}
 	}
 	return own
@@ -115,7 +144,7 @@ func (b *Builder) common(s *scope.Scope, p *mesh.Proxy) *commonLists {
 // alikeRoutesOf returns the virtual hosts that a sidecar's scope shares with others, or nil. EnvoyFilters patch a copy of them.
 func (b *Builder) alikeRoutesOf(s *scope.Scope) *route.Alike {
 	common := commonOf(s)
-	if common == nil || s.Kind != mesh.SidecarProxy || s.Overrides().Hashing || common.HasOwnRoutes(s.Namespace) {
+	if common == nil || s.Kind != mesh.SidecarProxy {
 		return nil
 	}
 	key := commonKey{common: common, key: s.Key}
@@ -126,7 +155,7 @@ func (b *Builder) alikeRoutesOf(s *scope.Scope) *route.Alike {
 	return b.alikeRoutes[key]
 }
 
-// commonOf returns what a scope shares with others, apart from the hosts whose DestinationRules it overrides.
+// commonOf returns what a scope shares with others, apart from its overrides.
 func commonOf(s *scope.Scope) *scope.Common {
 	if edits.NoShortcuts {
 		return s.Common()
@@ -136,7 +165,7 @@ func commonOf(s *scope.Scope) *scope.Common {
 
 func (b *Builder) commonKeyOf(s *scope.Scope, p *mesh.Proxy) (key commonKey, alike bool) {
 	common := commonOf(s)
-	if common == nil || common.NamespaceMatters || s.Kind == mesh.WaypointProxy ||
+	if common == nil || s.Kind == mesh.WaypointProxy ||
 		s.Kind == mesh.RouterProxy && b.run.View.Flags.FilterGatewayClusterConfig {
 		return key, false
 	}

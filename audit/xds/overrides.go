@@ -2,19 +2,22 @@ package xds
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // builtClusters are the outbound clusters and load assignments of a scope.
 type builtClusters struct {
 	clusters, endpoints []*result.Resource
-	overridden          []string // see scope.Overrides
+	scope               *scope.Scope
+	proxy               *mesh.Proxy
 }
 
-// outboundClusters starts from the last scope that differs only in its DestinationRules, and rebuilds the hosts whose rules differ.
+// outboundClusters starts from the last scope that differs only in its overrides, and rebuilds the hosts that either overrides.
 func (b *Builder) outboundClusters(s *scope.Scope, p *mesh.Proxy) (clusters, endpoints []*result.Resource) {
 	if b.run.ExclusionsOnly {
 		return b.clusters.Outbound(s, p), nil
@@ -23,7 +26,7 @@ func (b *Builder) outboundClusters(s *scope.Scope, p *mesh.Proxy) (clusters, end
 	key.patches = nil // the shape has those that apply to clusters
 	built := b.rebuildHosts(s, p, b.lastClusters[key])
 	if built == nil {
-		built = &builtClusters{clusters: b.clusters.Outbound(s, p), overridden: s.Overrides().Hosts}
+		built = &builtClusters{clusters: b.clusters.Outbound(s, p), scope: s, proxy: p}
 		built.endpoints = b.clusters.LoadAssignments(s, p, built.clusters)
 		alike = alike && s.Kind == mesh.SidecarProxy && b.clusters.SeparateByHost(built.clusters)
 	}
@@ -38,36 +41,59 @@ func (b *Builder) rebuildHosts(s *scope.Scope, p *mesh.Proxy, last *builtCluster
 	if last == nil {
 		return nil
 	}
-	hosts := map[string]bool{}
-	var clusters []*result.Resource
-	for _, host := range slices.Concat(last.overridden, s.Overrides().Hosts) {
-		if !hosts[host] {
-			hosts[host] = true
-			clusters = append(clusters, b.clusters.OfService(s, p, s.Service(host))...)
-		}
-	}
-	if !b.clusters.SeparateByHost(clusters) {
+	hosts := slices.Concat(last.scope.Overrides().Hosts, s.Overrides().Hosts)
+	slices.Sort(hosts)
+	hosts = slices.Compact(hosts)
+	removed, added := b.clustersOfHosts(last.scope, last.proxy, hosts), b.clustersOfHosts(s, p, hosts)
+	if !b.clusters.SeparateByHost(added) {
 		return nil
 	}
-	sortByName(clusters)
 	return &builtClusters{
-		clusters:   replaceHosts(last.clusters, hosts, clusters),
-		endpoints:  replaceHosts(last.endpoints, hosts, b.clusters.LoadAssignments(s, p, clusters)),
-		overridden: s.Overrides().Hosts,
+		scope: s, proxy: p, clusters: replaceByName(last.clusters, removed, added),
+		endpoints: replaceByName(last.endpoints, removed, b.clusters.LoadAssignments(s, p, added)),
 	}
 }
 
-// replaceHosts merges two sorted lists, without the old resources of some hosts.
-func replaceHosts(old []*result.Resource, hosts map[string]bool, rebuilt []*result.Resource) []*result.Resource {
-	out := make([]*result.Resource, 0, len(old)+len(rebuilt))
-	for _, r := range old {
-		for len(rebuilt) > 0 && rebuilt[0].Name < r.Name {
-			out = append(out, rebuilt[0])
-			rebuilt = rebuilt[1:]
-		}
-		if !hosts[r.Service] {
-			out = append(out, r)
+func (b *Builder) clustersOfHosts(s *scope.Scope, p *mesh.Proxy, hosts []string) (clusters []*result.Resource) {
+	for _, host := range hosts {
+		if svc := s.Service(host); svc != nil {
+			clusters = append(clusters, b.clusters.OfService(s, p, svc)...)
 		}
 	}
-	return append(out, rebuilt...)
+	sortByName(clusters)
+	return clusters
+}
+
+// replaceByName returns a copy of a list with other resources in place of those with some names. All lists are sorted.
+func replaceByName(list, removed, added []*result.Resource) []*result.Resource {
+	byName := func(x, y *result.Resource) int { return strings.Compare(x.Name, y.Name) }
+	var positions []int
+	next := 0
+	for _, r := range removed {
+		offset, found := slices.BinarySearchFunc(list[next:], r, byName)
+		if found {
+			positions = append(positions, next+offset)
+			next += offset + 1
+		}
+	}
+	return xdslist.Splice(list, positions, added, byName)
+}
+
+// ClustersOfHosts returns the outbound clusters and load assignments that a proxy receives for some hosts. It returns false
+// if other resources can also depend on the endpoints of those hosts.
+func (b *Builder) ClustersOfHosts(p *mesh.Proxy, hosts []string) (clusters, endpoints []*result.Resource, isSeparate bool) {
+	s := b.run.Scoper.For(p)
+	hasPodListeners := func(svc *mesh.Service) bool { // HL-1
+		return svc.Resolution == mesh.Passthrough && slices.ContainsFunc(svc.Ports, func(port mesh.Port) bool { return !port.Protocol.IsHTTP() })
+	}
+	changesListeners := p.Kind == mesh.SidecarProxy && slices.ContainsFunc(hosts, func(host string) bool {
+		return s.Service(host) != nil && slices.ContainsFunc(s.View.ServicesByHost(host), hasPodListeners)
+	})
+	isFiltered := len(s.Services) != len(s.Visible)
+	if changesListeners || isFiltered || p.Kind == mesh.WaypointProxy {
+		return nil, nil, false
+	}
+	clusters = b.clustersOfHosts(s, p, hosts)
+	isSeparate = b.clusters.SeparateByHost(clusters) && b.clusters.SeparateByHost(b.clusters.Other(s, p))
+	return clusters, b.clusters.LoadAssignments(s, p, clusters), isSeparate
 }

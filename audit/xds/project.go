@@ -3,7 +3,6 @@ package xds
 import (
 	"cmp"
 	"slices"
-	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -32,7 +31,7 @@ type ScopeResult struct {
 	hasGaps  bool            // see shared.hasGaps
 	editable map[string]bool // see shared.editable
 	excluded []scope.Exclusion
-	uses     func() []result.Ref // shared with similar scopes; can be nil
+	uses     *commonUses // shared with similar scopes; can be nil
 }
 
 // ListenerExclusions returns the watched decisions that keep something out of the scope's outbound listeners.
@@ -48,35 +47,6 @@ func (s *ScopeResult) NamespaceOf(host string) string {
 		return svc.Namespace
 	}
 	return ""
-}
-
-// Uses are the objects that result.Scope.Uses is about. The list must not be changed.
-func (s *ScopeResult) Uses() []result.Ref {
-	if s.uses != nil {
-		return s.uses()
-	}
-	return s.listUses()
-}
-
-func (s *ScopeResult) listUses() []result.Ref {
-	if s.scope.Kind != mesh.SidecarProxy {
-		return nil
-	}
-	dependencies := s.scope.DependsOn()
-	out := make([]result.Ref, 0, len(dependencies))
-	for _, m := range dependencies {
-		out = append(out, m.Ref())
-	}
-	sent := make(map[string]bool, len(s.scope.Services))
-	for _, r := range s.Resources.CDS {
-		sent[r.Service] = true
-	}
-	for _, svc := range s.scope.Services {
-		if !sent[svc.Host] {
-			out = append(out, svc.Ref)
-		}
-	}
-	return out
 }
 
 // Project computes the given proxies of the builder's view: each distinct
@@ -173,9 +143,6 @@ func (b *Builder) projectScope(members *scopeMembers) *ScopeResult {
 	out := &ScopeResult{Fans: sh.fans, scope: s, hasGaps: sh.hasGaps, editable: sh.editable}
 	out.Resources = sh.Resources
 	out.By, out.Text = describe(s)
-	if s.Common() != nil && !s.Common().NamespaceMatters && sh.common.uses == nil {
-		sh.common.uses = sync.OnceValue(out.listUses)
-	}
 	out.uses = sh.common.uses
 	if sh.listeners != nil {
 		out.excluded = sh.listeners.excluded
@@ -290,7 +257,9 @@ func (sh *shared) use(xdsType string, l *list) {
 	*sh.bytes.Of(xdsType) = l.bytes
 	sh.counts.Endpoints += l.endpoints
 	sh.bytes.Total += l.bytes
-	sh.fans = append(sh.fans, TypeFan{xdsType, l.fan})
+	for _, fan := range l.fans {
+		sh.fans = append(sh.fans, TypeFan{xdsType, fan})
+	}
 }
 
 // Outbound returns the resources that all proxies in the scope of p share.

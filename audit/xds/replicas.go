@@ -46,7 +46,7 @@ func (b *Builder) replicasOf(p *mesh.Proxy) *replicaCache {
 func (b *Builder) sharedClusters(s *scope.Scope, p *mesh.Proxy) (clusters, endpoints *list) {
 	build := func() (*list, *list) {
 		clusters, endpoints := b.outboundClusters(s, p)
-		return b.listOf(s, clusters), b.listOf(s, endpoints)
+		return b.sharedListOf(s, clusters), b.sharedListOf(s, endpoints)
 	}
 	if !b.mayHaveReplicas(p) {
 		return build()

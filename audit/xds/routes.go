@@ -1,6 +1,8 @@
 package xds
 
 import (
+	"slices"
+
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
@@ -22,7 +24,7 @@ func (b *Builder) addRoutes(sh *shared, s *scope.Scope, p *mesh.Proxy, names []s
 		}
 		own := b.routes.FansOf(r)
 		if own == nil && sh.routes != nil && r.SharedParts != nil && r.Service == "" {
-			own = []*run.Fan{b.listFan(s, r), b.overridesFan(s, r)}
+			own = append(b.fansOfList(s, r), b.overridesFan(s, r))
 		}
 		if own == nil {
 			others = append(others, r)
@@ -44,14 +46,26 @@ func (b *Builder) addRoutes(sh *shared, s *scope.Scope, p *mesh.Proxy, names []s
 	}
 }
 
-// listFan has the services' bytes in the virtual hosts that a route configuration shares with other scopes. Its rest
+// fansOfList have the services' bytes in the virtual hosts that a route configuration shares with other scopes. Their rest
 // is the negative of their sum, which overridesFan includes.
-func (b *Builder) listFan(s *scope.Scope, r *result.Resource) *run.Fan {
+func (b *Builder) fansOfList(s *scope.Scope, r *result.Resource) (fans []*run.Fan) {
+	fanOf := func(parts []*result.Part) *run.Fan { return b.sumOf(s, []*result.Resource{{SharedParts: parts}}).fan }
+	// A route can import a Kubernetes Service in place of the ServiceEntry that the virtual host is built from (SC-20).
+	isAmbiguous := func(host string) bool { return s.Service(host).Kubernetes && len(s.View.ServicesByHost(host)) > 1 }
+	switch overrides := s.Overrides(); {
+	case slices.ContainsFunc(overrides.Services, isAmbiguous):
+		return append(fans, fanOf(r.SharedParts))
+	case len(overrides.Services)+len(overrides.Routes) > 0:
+		for _, fan := range b.partFans.Of(r.SharedParts, fanOf) {
+			fans = append(fans, fan)
+		}
+		return fans
+	}
 	key := xdslist.KeyOfParts(r)
 	if b.listFans[key] == nil {
-		b.listFans[key] = b.listOf(s, []*result.Resource{{SharedParts: r.SharedParts}}).fan
+		b.listFans[key] = fanOf(r.SharedParts)
 	}
-	return b.listFans[key]
+	return append(fans, b.listFans[key])
 }
 
 // overridesFan has the bytes that overrides add to their services. Its rest is all other bytes of the route configuration.

@@ -179,6 +179,9 @@ func compareSharingExcept(t *testing.T, snap *snapshot.Snapshot, what string, un
 // project is the bytes of each resource of each proxy, by "type name".
 func project(view *mesh.View, proxies []*mesh.Proxy) map[string]map[string]int64 {
 	rec := scope.NewRecorder()
+	if len(proxies) == 1 { // a scope that explains itself is not derived from the common one
+		rec = scope.NewExplainRecorder(func(string) bool { return false })
+	}
 	out := map[string]map[string]int64{}
 	for _, s := range xds.New(view, scope.NewScoper(view, rec), rec).Project(proxies, func(int) {}).Scopes {
 		for _, g := range s.Groups {

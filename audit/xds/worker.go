@@ -57,7 +57,7 @@ func (b *Builder) buildWithWorker(scopes []*scopeMembers, finished func(*scopeMe
 	}()
 	addUp := func(task *clusterTask) {
 		sh := task.shared
-		sh.common.clusters, sh.common.endpoints = b.listOf(task.scope, task.clusters), b.listOf(task.scope, task.endpoints)
+		sh.common.clusters, sh.common.endpoints = b.sharedListOf(task.scope, task.clusters), b.sharedListOf(task.scope, task.endpoints)
 		sh.hasGaps = sh.hasGaps || task.hasGaps
 	}
 	for _, members := range scopes {

@@ -2,6 +2,8 @@
 package listener
 
 import (
+	"sync"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/xds/filter"
 	"github.com/mesh-audit/mesh-audit/audit/xds/patch"
@@ -20,12 +22,15 @@ type Builder struct {
 	patchKeys     map[*patch.Set]string // see patchKey
 
 	extensionObjects map[string]result.EnvoyObjects // see objectsOf; nil until it is needed
+	aliasDomains     func() map[string]bool
+	commonPorts      map[commonPortsKey]*commonPorts
 }
 
 // New makes a Builder for a run.
 func New(r *run.Run, patcher *patch.Patcher, filters *filter.Builder, routes *route.Builder) *Builder {
 	return &Builder{
 		Run: r, patcher: patcher, filters: filters, routes: routes,
-		inboundShapes: &inboundShapes{}, patchKeys: map[*patch.Set]string{},
+		inboundShapes: &inboundShapes{}, patchKeys: map[*patch.Set]string{}, commonPorts: map[commonPortsKey]*commonPorts{},
+		aliasDomains: sync.OnceValue(func() map[string]bool { return findAliasDomains(r.View) }),
 	}
 }

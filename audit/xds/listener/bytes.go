@@ -1,6 +1,9 @@
 package listener
 
 import (
+	"slices"
+	"strings"
+
 	tracev3 "github.com/envoyproxy/go-control-plane/envoy/config/trace/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -75,7 +78,25 @@ func (t *tagged) growth(own Sizes) (tags, service int) {
 // KeyOf is what the outbound listeners of a scope's proxy depend on, beside what its
 // scope.Key tells.
 func (b *Builder) KeyOf(s *scope.Scope, p *mesh.Proxy) Key {
-	return Key{b.filters.OutboundKey(s, p), SizesOf(p)}
+	key := Key{policies: b.filters.OutboundKey(s, p), own: SizesOf(p)}
+	if b.aliasDomains()[p.Domain] {
+		key.domain = p.Domain
+	}
+	return key
+}
+
+// findAliasDomains returns the DNS domains in which an alias of a TLS service has a short name, which filter chains match.
+func findAliasDomains(view *mesh.View) map[string]bool {
+	domains := map[string]bool{}
+	for _, svc := range view.Services {
+		for _, alias := range svc.Aliases {
+			if slices.ContainsFunc(svc.Ports, func(port mesh.Port) bool { return port.Protocol.IsTLS() }) {
+				_, domain, _ := strings.Cut(alias.Host, ".")
+				domains[domain] = true
+			}
+		}
+	}
+	return domains
 }
 
 // growth is how much the tracing message of a site grows when the tags' fields
@@ -151,4 +172,5 @@ func providerSizes(provider *tracev3.Tracing_Http) []int {
 type Key struct {
 	policies string
 	own      Sizes
+	domain   string // empty unless it changes server names
 }

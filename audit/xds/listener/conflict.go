@@ -35,7 +35,7 @@ func (o *outboundBuilder) add(a addition) {
 	key := listenerKey{a.bind.primary(), a.port.Number}
 	current := o.entries[key]
 	if current != nil && current.locked {
-		o.Rec.Excluded(a.service.Host,
+		o.exclude(a.service.Host,
 			result.Reason{Rule: "LDS-5", Text: "an earlier Sidecar egress listener already uses " + listenerName(key.bind, key.port)})
 		return
 	}
@@ -44,13 +44,13 @@ func (o *outboundBuilder) add(a addition) {
 		if a.port.Protocol.IsHTTP() {
 			o.serve(current, a)
 		} else {
-			o.Rec.Excluded(a.service.Host, result.Reason{Rule: "LDS-9", Object: a.service.Ref,
+			o.exclude(a.service.Host, result.Reason{Rule: "LDS-9", Object: a.service.Ref,
 				Text: "another service already uses listener " + listenerName(key.bind, key.port)})
 		}
 		return
 	}
 	if current != nil && kind != noConflict && wellKnownConflict(a.port.Protocol, current.protocol) {
-		o.Rec.Excluded(a.service.Host, result.Reason{Rule: "LDS-9", Object: a.service.Ref,
+		o.exclude(a.service.Host, result.Reason{Rule: "LDS-9", Object: a.service.Ref,
 			Text: "protocol " + string(a.port.Protocol) + " cannot share listener " + listenerName(key.bind, key.port) +
 				" with protocol " + string(current.protocol)})
 		return
@@ -108,7 +108,7 @@ func (o *outboundBuilder) resolveAddress(a *addition) bool {
 		return true
 	}
 	if http {
-		a.bind.addresses = o.p.Wildcards()
+		a.bind.addresses = o.wildcards
 		return true
 	}
 	svc := a.service
@@ -127,10 +127,10 @@ func (o *outboundBuilder) resolveAddress(a *addition) bool {
 	switch {
 	case address == "":
 	case strings.Contains(address, "/"):
-		a.bind.addresses = o.p.Wildcards()
+		a.bind.addresses = o.wildcards
 		a.cidrs = append([]string{address}, extra...)
 		if o.View.Behaviours.RangesKeepPortsFree && !o.canBind(o.p, a.bind.toPort, a.bind.primary(), a.port.Number, a.port.Protocol, true) {
-			o.Rec.Excluded(svc.Host, o.reserved(a.port.Number))
+			o.exclude(svc.Host, o.reserved(a.port.Number))
 			return false
 		}
 	default:
@@ -155,7 +155,7 @@ func (o *outboundBuilder) chainsFor(a addition, current *listenerEntry) ([]*chai
 			kind = httpOverTCP
 		}
 		c := o.httpChain(a)
-		if a.bind.primary() == o.p.Wildcards()[0] {
+		if a.bind.primary() == o.wildcards[0] {
 			o.sniffed(c)
 			protocol = mesh.Unsupported
 		}
@@ -212,7 +212,7 @@ func (o *outboundBuilder) httpChain(a addition) *chain {
 	switch {
 	case a.port.Number == 0:
 		rds = bind
-	case a.port.Protocol.IsAuto() && bind != o.p.Wildcards()[0]:
+	case a.port.Protocol.IsAuto() && bind != o.wildcards[0]:
 		rds, shared = a.service.Host+":"+rds, false
 	}
 	c := &chain{http: &httpChain{rds: rds, protocol: a.port.Protocol}, key: "rds " + rds}
@@ -249,7 +249,7 @@ func (o *outboundBuilder) merge(current *listenerEntry, incoming []*chain, a add
 			if first.endsLike(c) {
 				continue
 			}
-			o.Rec.Excluded(a.service.Host, result.Reason{Rule: "LDS-9", Object: a.service.Ref,
+			o.exclude(a.service.Host, result.Reason{Rule: "LDS-9", Object: a.service.Ref,
 				Text: "the host " + cmp.Or(first.origin.Service, current.service) + " has the same filter chain match on listener " +
 					listenerName(current.bind.primary(), current.port.Number) + " and takes precedence"})
 			continue

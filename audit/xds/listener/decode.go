@@ -25,9 +25,16 @@ type decodedChain struct {
 }
 
 func (b *Builder) decode(fc *listenerv3.FilterChain) *decodedChain {
-	c := &decodedChain{}
+	c, isShared := b.listeners.decoded[fc]
+	if c != nil {
+		return c
+	}
+	c = &decodedChain{}
 	if b.Pool != nil {
 		c, _ = b.Pool.Intern("", b.Digests.Of(fc), c).(*decodedChain)
+	}
+	if isShared {
+		b.listeners.decoded[fc] = c
 	}
 	c.once.Do(func() {
 		managers := envoy.ConnectionManagers(fc)
@@ -87,7 +94,7 @@ func (b *Builder) decodeListener(l *listenerv3.Listener, origins chainOrigins) (
 		parts[i].Fails = c.failures
 		out.objects.Add(b.objectsOf(c))
 	}
-	out.parts = parts
+	out.parts = slices.Clone(parts) // without spare capacity, because each namespace can have its own list
 	slices.Sort(out.extensions)
 	out.extensions = slices.Compact(out.extensions)
 	return out

@@ -5,9 +5,11 @@ import (
 	"strconv"
 	"strings"
 
+	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
 )
 
 // builtListener is an outbound listener without what a scope adds; scopes share
@@ -25,8 +27,16 @@ type builtListener struct {
 	growth     []result.Contribution
 	// sized are the parts with the bytes of proxies for which the listener has
 	// the bytes of the key.
-	sized   map[int64][]result.Part
-	objects result.EnvoyObjects
+	sized    map[int64][]result.Part
+	objects  result.EnvoyObjects
+	inScopes map[listenerUse]*Listener // of a listener for one service
+}
+
+// listenerUse is what a scope adds to the listener of one service.
+type listenerUse struct {
+	service    *scope.Service
+	bytes      int64
+	ownAddress string
 }
 
 // listenerMemo keeps built listeners: the same service listens alike in every
@@ -35,6 +45,10 @@ type listenerMemo struct {
 	built  map[string]*builtListener
 	shapes map[string]string
 	rules  map[*networking.DestinationRule]string
+
+	// A namespace with a private host has its own listener for that port, in which all other chains are shared.
+	chains  map[chainKey]*listenerv3.FilterChain
+	decoded map[*listenerv3.FilterChain]*decodedChain // has a key for each of those chains
 }
 
 func (m *listenerMemo) keep(key string, l *builtListener) {
@@ -42,6 +56,31 @@ func (m *listenerMemo) keep(key string, l *builtListener) {
 		m.built = map[string]*builtListener{}
 	}
 	m.built[key] = l
+}
+
+// chainKey holds all that a TCP filter chain for one server name is built from.
+type chainKey struct {
+	shape, filters, serverName string
+	port                       int
+}
+
+// sharedChain builds the filter chain for a service's server name once. It returns nil for other chains.
+func (o *outboundBuilder) sharedChain(c *chain, port int) *listenerv3.FilterChain {
+	if c.key == "" || len(c.sni) != 1 || len(c.cidrs) > 0 || c.matchesAll() {
+		return nil
+	}
+	memo, key := &o.listeners, chainKey{o.shapeID, c.key, c.sni[0], port}
+	if known := memo.chains[key]; known != nil {
+		return known
+	}
+	if memo.chains == nil {
+		memo.chains = map[chainKey]*listenerv3.FilterChain{}
+		memo.decoded = map[*listenerv3.FilterChain]*decodedChain{}
+	}
+	fc := &listenerv3.FilterChain{TransportSocketConnectTimeout: o.connectTimeout(), Filters: c.filters(), FilterChainMatch: c.match()}
+	memo.chains[key] = fc
+	memo.decoded[fc] = nil
+	return fc
 }
 
 // shapeID is a short name for a shape.

@@ -33,24 +33,31 @@ func (b *Builder) Outbound(s *scope.Scope, p *mesh.Proxy) []*Listener {
 	o := &outboundBuilder{
 		Builder: b, s: s, p: p, entries: map[listenerKey]*listenerEntry{},
 		http10: b.View.Flags.HTTP10 || p.Metadata.HTTP10, patches: b.patcher.For(p),
-		own: SizesOf(p),
+		own: SizesOf(p), wildcards: p.Wildcards(), ports: map[int]*portState{},
 	}
 	o.shapeID = b.listeners.shapeID(fmt.Sprintf("%q %p %q %t %s",
 		[]string{s.Key.Features, s.Key.Version.String(), s.Key.Families, s.Key.Cluster}, o.patches,
 		o.catchAllCluster(), cluster.AllowAnyDynamicDNS(s), b.filters.OutboundKey(s, p)))
 	o.conventional = b.filters.ConventionalNames(p, filter.Outbound)
+	o.findCommonPorts()
 	for _, e := range s.Egress {
 		o.addEgress(e)
 	}
 	for _, key := range o.keys {
-		out = append(out, o.build(o.entries[key]))
+		l := o.build(o.entries[key])
+		if l != nil {
+			o.port(key.port).built = append(o.port(key.port).built, l)
+			out = append(out, l)
+		}
 	}
 	out = append(out, o.httpProxy(), o.virtualOutbound())
 	out = append(out, o.added()...)
 	out = slices.DeleteFunc(out, func(l *Listener) bool { return l == nil })
-	slices.SortStableFunc(out, func(x, y *Listener) int { return cmp.Compare(x.Name, y.Name) })
-	return out
+	slices.SortStableFunc(out, compareNames)
+	return o.withCommonPorts(out)
 }
+
+func compareNames(x, y *Listener) int { return cmp.Compare(x.Name, y.Name) }
 
 // outboundBuilder collects the outbound listeners of one scope.
 type outboundBuilder struct {
@@ -65,6 +72,11 @@ type outboundBuilder struct {
 	shapeID      string // of all that listeners depend on beside their own services
 	own          Sizes
 	conventional bool
+	wildcards    []string // read-only
+
+	ports      map[int]*portState
+	common     *commonPorts // nil if the scope shares no listeners
+	exclusions int          // the calls of exclude
 }
 
 type listenerKey struct {
@@ -124,14 +136,11 @@ func (o *outboundBuilder) addEgress(e *scope.EgressListener) {
 	if e.CatchAll() {
 		for _, key := range o.keys {
 			o.entries[key].locked = true
+			o.port(key.port).http = nil
 		}
 		for _, svc := range e.Services {
 			for _, port := range svc.Ports {
-				if !o.canBind(o.p, bind.toPort, bind.primary(), port.Number, port.Protocol, true) {
-					o.Rec.Excluded(svc.Host, o.reserved(port.Number))
-					continue
-				}
-				o.addPort(addition{service: svc, port: port, bind: bind, virtualServices: routes})
+				o.addUnlessCommon(&addition{service: svc, port: port, bind: bind, virtualServices: routes})
 			}
 		}
 		return
@@ -139,7 +148,7 @@ func (o *outboundBuilder) addEgress(e *scope.EgressListener) {
 	set := e.Spec.GetPort()
 	port := mesh.Port{Name: set.GetName(), Number: int(set.GetNumber()), Protocol: mesh.ParseProtocol(set.GetProtocol())}
 	if !o.canBind(o.p, bind.toPort, bind.primary(), port.Number, port.Protocol, true) {
-		o.Rec.Excluded(listenerName(bind.primary(), port.Number), o.reserved(port.Number))
+		o.exclude(listenerName(bind.primary(), port.Number), o.reserved(port.Number))
 		return
 	}
 	for _, svc := range e.Services {
@@ -180,7 +189,7 @@ func (o *outboundBuilder) addPort(a addition) {
 		return
 	}
 	if len(rows) == 0 {
-		o.Rec.Excluded(svc.Host, result.Reason{Rule: "HL-2", Object: svc.Ref, Text: "a headless service without endpoints has no listener"})
+		o.exclude(svc.Host, result.Reason{Rule: "HL-2", Object: svc.Ref, Text: "a headless service without endpoints has no listener"})
 	}
 	for _, row := range rows {
 		addresses := endpointAddresses(row)
@@ -190,7 +199,7 @@ func (o *outboundBuilder) addPort(a addition) {
 		if o.View.Flags.HeadlessFilterChainListener && a.port.Protocol.IsTCP() {
 			if addresses[0] != o.p.IPs[0] {
 				pod := a
-				pod.bind.addresses, pod.cidrs, pod.pod = o.p.Wildcards(), addresses, true
+				pod.bind.addresses, pod.cidrs, pod.pod = o.wildcards, addresses, true
 				o.add(pod)
 			}
 			continue

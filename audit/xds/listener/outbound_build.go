@@ -35,14 +35,26 @@ func (o *outboundBuilder) build(e *listenerEntry) *Listener {
 			o.listeners.keep(key, built)
 		}
 	}
-	out := o.listenerOf(built)
-	if out == nil {
+	if built.name == "" {
 		return nil
 	}
+	because := slices.Concat(e.because, built.patched)
+	use := listenerUse{o.s.Service(e.service), built.tags.bytesFor(o.own), e.ownAddress}
+	if known := built.inScopes[use]; known != nil && !e.several && slices.Equal(known.Because, because) {
+		return known
+	}
+	out := o.listenerOf(built)
 	out.OwnAddress = e.ownAddress
-	out.Because = slices.Concat(e.because, built.patched)
-	if !e.several {
-		out.Service = e.service
+	out.Because = because
+	if e.several {
+		return out
+	}
+	out.Service = e.service
+	if len(o.s.Overrides().Hosts)+len(o.s.Overrides().Routes) > 0 { // the other default scopes share their complete lists
+		if built.inScopes == nil {
+			built.inScopes = map[listenerUse]*Listener{}
+		}
+		built.inScopes[use] = out
 	}
 	return out
 }
@@ -86,6 +98,11 @@ func (o *outboundBuilder) message(e *listenerEntry, fallThrough []*listenerv3.Fi
 	origins := map[*listenerv3.FilterChain]envoy.Origin{}
 	extensions := o.filters.NetworkExtensions(o.p, filter.Outbound, port)
 	for _, c := range e.chains {
+		if shared := o.sharedChain(c, port); shared != nil {
+			origins[shared] = c.origin
+			l.FilterChains = append(l.FilterChains, shared)
+			continue
+		}
 		fc := &listenerv3.FilterChain{TransportSocketConnectTimeout: o.connectTimeout()}
 		if c.from != nil {
 			fc.Metadata = route.ConfigMetadata(c.from, "virtual-service")

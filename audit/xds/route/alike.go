@@ -6,7 +6,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
@@ -26,15 +25,17 @@ type commonHostsKey struct {
 	attempts bool
 }
 
-// commonHosts are the virtual hosts for a port in a namespace that has no services. Any other
-// namespace overrides those of its own services, which also have short names there (RDS-6).
+// commonHosts are the virtual hosts for a port in a namespace without resources of its own.
 type commonHosts struct {
 	hosts     []virtualHost
-	dnsDomain string // that they were built for
-	lost      bool   // see domainNames.lost
+	scope     *scope.Scope   // that they were built for
+	dnsDomain string         // that they were built for
+	lost      bool           // see domainNames.lost
+	contested map[int32]bool // see domainNames.contested
 
 	// resource is the route configuration without overrides. Its parts, size and message are set on first use.
 	resource result.Resource
+	offsets  []int    // where the Contributions of each virtual host start, followed by their number
 	sum      int64    // of the virtual hosts' bytes
 	fan      *run.Fan // without rest
 
@@ -43,23 +44,20 @@ type commonHosts struct {
 	known map[int32]bool   // domains that are some service's own name
 }
 
-// overriddenHost is a virtual host with the short names of one namespace.
-type overriddenHost struct {
-	position int // in commonHosts.hosts
-	host     virtualHost
-}
-
 // noNamespace is not a valid name, so no service has a short name in it.
 const noNamespace = "?"
 
-// hostsInCommon returns the virtual hosts that the current scope shares for a port, and the overrides of its namespace.
-// It returns nil if the scope needs its own list.
-func (b *Builder) hostsInCommon(r routeName) (*commonHosts, []overriddenHost) {
+// hostsInCommon describes the virtual hosts of the current scope for a port by their differences from the common ones.
+// It returns nil if the scope has to build all of them.
+func (b *Builder) hostsInCommon(r routeName) *hostOverrides {
 	current := &b.routes.current
 	namespace, suffix, _ := strings.Cut(current.proxy.Domain, ".svc.")
 	hasShortNames := namespace != "" && suffix != ""
-	if !hasShortNames || r.port == 0 || r.sniffed || current.alike == nil || b.Rec.Explains() {
-		return nil, nil
+	if !hasShortNames || r.port == 0 || r.sniffed || current.alike == nil || current.scope.Overrides().Common == nil {
+		return nil
+	}
+	if known, isBuilt := current.overrides[r.name]; isBuilt {
+		return known
 	}
 	key := commonHostsKey{r.name, suffix, current.attempts}
 	common, isBuilt := current.alike.hosts[key]
@@ -71,34 +69,36 @@ func (b *Builder) hostsInCommon(r routeName) (*commonHosts, []overriddenHost) {
 		current.alike.hosts[key] = common
 	}
 	if common == nil {
-		return nil, nil
+		return nil
 	}
-	overrides, ok := b.overridesOf(common, r.port, namespace)
-	if !ok {
-		return nil, nil
-	}
-	current.lost[r.port] = current.lost[r.port] || common.lost
-	return common, overrides
+	current.overrides[r.name] = b.overridesOf(common, r.port, namespace)
+	return current.overrides[r.name]
 }
 
 // buildCommonHosts returns nil if short names can change more than the domains of their virtual hosts.
 func (b *Builder) buildCommonHosts(r routeName, dnsDomain string) *commonHosts {
-	names, s := &b.routes.names, b.routes.current.scope
-	e := s.EgressFor(r.port, r.name)
-	if e == nil || servesAllPorts(e) {
-		return nil
-	}
-	hosts := b.buildHosts(b.listenerIndexOf(e), r.port, dnsDomain, nil)
+	names, current := &b.routes.names, &b.routes.current
+	index := b.commonIndexOf(current.scope)
+	defer func(own scopeRoutes) { *current = own }(*current)
+	s := current.scope.WithoutOverrides()
+	current.scope = s
+	current.proxy = new(*current.proxy)
+	current.proxy.Namespace = s.Namespace
+	hosts := b.buildHosts(index.listener, r.port, dnsDomain, nil)
 	if names.omitsService {
 		return nil
 	}
 	c := &commonHosts{
-		hosts: hosts, dnsDomain: dnsDomain, lost: names.lost,
+		hosts: hosts, scope: s, dnsDomain: dnsDomain, lost: names.lost, contested: names.contested, offsets: make([]int, len(hosts)+1),
 		own: map[string][]int{}, taken: make(map[int32]int, 3*len(hosts)), known: make(map[int32]bool, len(hosts)),
-		resource: result.Resource{
-			Name: r.name, Objects: objectsOf(hosts), Because: b.originsOf(hosts), Contributions: slices.Clip(b.hostContributions(hosts)),
-		},
+		resource: result.Resource{Name: r.name, Objects: objectsOf(b.withLastResort(hosts)), Because: b.originsOf(hosts)},
 	}
+	var contributions []result.Contribution
+	for i := range hosts {
+		contributions = append(contributions, b.hostContributions(hosts[i:i+1])...)
+		c.offsets[i+1] = len(contributions)
+	}
+	c.resource.Contributions = slices.Clip(contributions)
 	if b.Brief {
 		c.sum, c.fan = b.sumOf(s, hosts)
 	}
@@ -132,36 +132,6 @@ func shortNamespace(host string) string {
 	return own
 }
 
-// overridesOf adds short names to the virtual hosts of a namespace's services. It returns false if a short name
-// collides with another domain, because the order of all virtual hosts then decides which one keeps it.
-func (b *Builder) overridesOf(c *commonHosts, port int, namespace string) (overrides []overriddenHost, ok bool) {
-	p := b.routes.current.proxy
-	claimed := map[int32]bool{}
-	for _, position := range c.own[namespace] {
-		vh := c.hosts[position]
-		own, usual := b.expand(p, p.Domain, vh.service, port, port), b.expand(p, c.dnsDomain, vh.service, port, port)
-		var domains []string
-		for i, id := range own.lower {
-			owner, isTaken := c.taken[id]
-			isShortName := !slices.Contains(usual.lower, id)
-			if !isShortName && (!isTaken || owner != position) {
-				continue // the virtual host lacks this domain in every namespace
-			}
-			if isShortName && isTaken || claimed[id] || own.exact[i] >= 0 && c.known[own.exact[i]] {
-				return nil, false
-			}
-			claimed[id] = true
-			domains = append(domains, own.domains[i])
-		}
-		vh.domains, vh.sorted = own.domains, own.sorted // sharedHost recognizes this list
-		if len(domains) < len(own.domains) {
-			vh.domains, vh.sorted = domains, envoy.SortedSet(domains)
-		}
-		overrides = append(overrides, overriddenHost{position, vh})
-	}
-	return overrides, true
-}
-
 // sumOf is the bytes and the fan of virtual hosts.
 func (b *Builder) sumOf(s *scope.Scope, hosts []virtualHost) (int64, *run.Fan) {
 	sum, fan := int64(0), &run.Fan{}
@@ -178,11 +148,11 @@ func (b *Builder) sumOf(s *scope.Scope, hosts []virtualHost) (int64, *run.Fan) {
 // briefRoute is SidecarRoute without parts, with what they would add up to.
 func (b *Builder) briefRoute(s *scope.Scope, p *mesh.Proxy, r routeName) *result.Resource {
 	out := &result.Resource{Name: r.name, Bytes: int64(proto.Size(sidecarConfiguration(r.name)))}
-	common, overrides := b.hostsInCommon(r)
-	if common == nil {
+	o := b.hostsInCommon(r)
+	if o == nil {
 		sum, fan, origins := b.replicaHosts(s, p, r, out)
 		if fan == nil {
-			hosts := b.routeHosts(r, nil, nil)
+			hosts := b.routeHosts(r)
 			sum, fan = b.sumOf(s, hosts)
 			origins, out.Objects, out.Contributions = b.originsOf(hosts), objectsOf(hosts), b.hostContributions(hosts)
 		}
@@ -190,20 +160,32 @@ func (b *Builder) briefRoute(s *scope.Scope, p *mesh.Proxy, r routeName) *result
 		b.noteFans(out, fan)
 		return out
 	}
-	last := []virtualHost{b.lastResort(s, p)}
-	sum, fan := b.sumOf(s, last)
-	for i := range overrides {
-		own := &overrides[i].host
-		added := b.virtualHostPartBytes(own) - b.virtualHostPartBytes(&common.hosts[overrides[i].position])
+	sum, fan := b.sumOf(s, b.withLastResort(o.added))
+	for i := range o.shortNames {
+		own := &o.shortNames[i].host
+		added := b.virtualHostPartBytes(own) - b.virtualHostPartBytes(&o.common.hosts[o.shortNames[i].position])
 		sum += added
 		b.Fans.Add(fan, b.ServiceID(s, own.service.Host), added)
 	}
-	out.Bytes += common.sum + sum
-	out.Objects = objectsOf(last)
-	out.Objects.Add(common.resource.Objects)
-	out.Because = slices.Clone(common.resource.Because)
-	out.Contributions = common.resource.Contributions
-	b.noteFans(out, common.fan, b.Fans.Done(fan))
+	b.Fans.Done(fan)
+	removedSum, removedFan := b.sumOf(o.common.scope, o.removedHosts())
+	out.Bytes += o.common.sum - removedSum + sum
+	b.summarize(out, o)
+	b.noteFans(out, withoutServices(o.common.fan, removedFan.Services), fan)
+	return out
+}
+
+func withoutServices(fan *run.Fan, services []int32) *run.Fan {
+	if len(services) == 0 {
+		return fan
+	}
+	out := &run.Fan{Services: make([]int32, 0, len(fan.Services)), Bytes: make([]int64, 0, len(fan.Bytes))}
+	for i, id := range fan.Services {
+		if !slices.Contains(services, id) {
+			out.Services = append(out.Services, id)
+			out.Bytes = append(out.Bytes, fan.Bytes[i])
+		}
+	}
 	return out
 }
 

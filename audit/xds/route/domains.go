@@ -27,12 +27,14 @@ type domainNames struct {
 	round uint32
 	lost  bool // a domain or a virtual host of this round gave way to another
 
-	omitsService bool // a service of this round has no domain left, and so no virtual host
+	omitsService bool           // a service of this round has no domain left, and so no virtual host
+	contested    map[int32]bool // the lowercase domains that some virtual host of this round did not get
 }
 
 // next begins a route configuration.
 func (n *domainNames) next() {
 	n.round++
+	n.contested = nil
 	n.lost, n.omitsService = false, false
 }
 

@@ -17,7 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
-// hostSet holds lowercase host names without wildcards. A nil set contains every host.
+// hostSet holds lowercase host names, among which a wildcard matches only itself. A nil set contains every host.
 type hostSet map[string]bool
 
 func (s hostSet) has(host string) bool { return s == nil || s[strings.ToLower(host)] }
@@ -131,7 +131,7 @@ func (b *Builder) withHosts(earlier *result.Resource, positions []int, hosts []v
 	for i, position := range positions {
 		built := b.sharedHost(&hosts[i])
 		removed := envoy.RouteObjects(old.GetVirtualHosts()[sharedroutes.Position(old, hosts[i].name)].GetRoutes())
-		out.Objects.Add(result.EnvoyObjects{TLSContexts: -removed.TLSContexts, Routes: -removed.Routes, Regexes: -removed.Regexes})
+		out.Objects.Add(negated(removed))
 		out.Objects.Add(hosts[i].routes.objects)
 		out.Bytes += built.part.Bytes - earlier.PartAt(position).Bytes
 		if at := slices.IndexFunc(out.Overrides, func(o result.Override) bool { return o.Position == position }); at >= 0 {

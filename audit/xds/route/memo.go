@@ -30,6 +30,7 @@ type routeMemo struct {
 	hosts      map[builtHostKey]*builtHost
 	replicas   replicaCache
 	current    scopeRoutes
+	common     *commonIndex // built on first use
 
 	owners map[*routev3.Route]*snapshot.Meta // see noteOwner
 }

@@ -36,21 +36,57 @@ func (b *Builder) setParts(r *result.Resource, hosts []virtualHost) {
 	slices.SortStableFunc(r.SharedParts, envoy.CompareVirtualHostParts)
 }
 
-// withOverrides returns a route configuration that has the parts and the message of a common list, and a namespace's overrides.
-func (b *Builder) withOverrides(common *commonHosts, overrides []overriddenHost) *result.Resource {
-	if common.resource.SharedParts == nil {
-		b.setParts(&common.resource, b.withLastResort(common.hosts))
+// withOverrides returns the route configuration of a namespace. Short names become its Overrides. Any other difference
+// gives it a complete list, which points to the common virtual hosts, so that no reader can miss another route.
+func (b *Builder) withOverrides(o *hostOverrides) *result.Resource {
+	if o.common.resource.SharedParts == nil {
+		b.setParts(&o.common.resource, b.withLastResort(o.common.hosts))
 	}
-	r := new(common.resource)
-	r.Because = slices.Clone(r.Because)
-	for i := range overrides {
-		built := b.sharedHost(&overrides[i].host)
+	r := new(o.common.resource)
+	b.summarize(r, o)
+	if len(o.removed)+len(o.added) > 0 {
+		b.spliceParts(r, o)
+	}
+	for i := range o.shortNames {
+		built := b.sharedHost(&o.shortNames[i].host)
 		position, _ := findPart(r, built.part.Name)
 		r.Bytes += built.part.Bytes - r.SharedParts[position].Bytes
 		r.Overrides = append(r.Overrides, result.Override{Position: position, Part: &built.part, Message: b.Retained(built.message)})
 	}
 	b.expandParts(r)
 	return r
+}
+
+// spliceParts removes and adds virtual hosts in a copy of the common route configuration.
+func (b *Builder) spliceParts(r *result.Resource, o *hostOverrides) {
+	var removed []int // the parts include the last resort, so their positions differ
+	for _, i := range o.removed {
+		position, _ := findPart(r, o.common.hosts[i].name)
+		removed = append(removed, position)
+		r.Bytes -= r.SharedParts[position].Bytes
+	}
+	var parts []*result.Part
+	var messages []*routev3.VirtualHost
+	for i := range o.added {
+		built := b.sharedHost(&o.added[i])
+		parts = append(parts, &built.part)
+		messages = append(messages, built.message)
+		r.Bytes += built.part.Bytes
+	}
+	r.SharedParts = xdslist.Splice(r.SharedParts, removed, parts, envoy.CompareVirtualHostParts)
+	common, isRetained := r.Message.(*routev3.RouteConfiguration)
+	if !isRetained {
+		return
+	}
+	lastResort := common.GetVirtualHosts()[len(o.common.hosts)]
+	rc := sidecarConfiguration(r.Name)
+	rc.VirtualHosts = xdslist.Splice(common.GetVirtualHosts(), o.removed, messages, func(listed, added *routev3.VirtualHost) int {
+		if listed == lastResort {
+			return 1
+		}
+		return strings.Compare(listed.GetName(), added.GetName())
+	})
+	r.Message = rc
 }
 
 func findPart(r *result.Resource, name string) (position int, found bool) {

@@ -57,6 +57,9 @@ type scopeRoutes struct {
 	attempts  bool
 	alike     *Alike // nil: shared with no other scope
 	reasons   map[*scope.EgressListener]result.ReasonID
+
+	own       *ownHosts                 // found on first use
+	overrides map[string]*hostOverrides // by route configuration
 }
 
 // sniffedKey is all that a route configuration for one service depends on.
@@ -92,13 +95,13 @@ func (b *Builder) Sidecar(s *scope.Scope, p *mesh.Proxy, name string, alike *Ali
 		out.Because = append(out.Because, because)
 		return out
 	}
-	common, overrides := b.hostsInCommon(r)
-	if common != nil && !patched && b.Keep == nil {
-		out = b.withOverrides(common, overrides)
+	overrides := b.hostsInCommon(r)
+	if overrides != nil && !patched && b.Keep == nil {
+		out = b.withOverrides(overrides)
 		out.Because = append(out.Because, because)
 		return out
 	}
-	hosts := b.routeHosts(r, common, overrides)
+	hosts := b.routeHosts(r)
 	out.Because = append(b.originsOf(hosts), because)
 	out.Contributions = b.hostContributions(hosts)
 	if patched {
@@ -184,7 +187,7 @@ func (b *Builder) enterScope(s *scope.Scope, p *mesh.Proxy, alike *Alike) {
 		listeners = map[*scope.EgressListener]*listenerIndex{}
 	}
 	*current = scopeRoutes{
-		scope: s, proxy: p, alike: alike, listeners: listeners,
+		scope: s, proxy: p, alike: alike, listeners: listeners, overrides: map[string]*hostOverrides{},
 		byPort: map[int][]virtualHost{}, lost: map[int]bool{}, byDomain: map[int]map[string]int{},
 		attempts: filter.HeadersOf(p, filter.Outbound).AttemptCount,
 		reasons:  map[*scope.EgressListener]result.ReasonID{},
@@ -192,15 +195,11 @@ func (b *Builder) enterScope(s *scope.Scope, p *mesh.Proxy, alike *Alike) {
 }
 
 // routeHosts are the virtual hosts of a route configuration, by name, the last resort at the end.
-// It copies them from the result of hostsInCommon, if there is one.
-func (b *Builder) routeHosts(r routeName, common *commonHosts, overrides []overriddenHost) []virtualHost {
+func (b *Builder) routeHosts(r routeName) []virtualHost {
+	overrides := b.hostsInCommon(r)
 	switch {
-	case common != nil:
-		hosts := b.withLastResort(common.hosts)
-		for _, override := range overrides {
-			hosts[override.position] = override.host
-		}
-		return hosts
+	case overrides != nil:
+		return b.withLastResort(overrides.all())
 	case r.sniffed && r.port != 0:
 		return b.sniffedHosts(r)
 	case r.sniffed:
@@ -217,6 +216,22 @@ func (b *Builder) withLastResort(hosts []virtualHost) []virtualHost {
 // sniffedHosts are those of "<host>:<port>": the one with the domain, for every
 // domain now (RDS-7).
 func (b *Builder) sniffedHosts(r routeName) []virtualHost {
+	var out []virtualHost
+	for _, domain := range []string{r.name, r.name[:strings.LastIndexByte(r.name, ':')]} {
+		vh := b.portHostWithDomain(r, domain)
+		if vh != nil && (len(out) == 0 || out[0].name != vh.name) {
+			out = append(out, *vh)
+		}
+	}
+	return takeAll(out)
+}
+
+// portHostWithDomain returns nil if none of the portHosts has a domain.
+func (b *Builder) portHostWithDomain(r routeName, domain string) *virtualHost {
+	overrides := b.hostsInCommon(routeName{name: strconv.Itoa(r.port), port: r.port})
+	if overrides != nil {
+		return b.hostWithDomain(overrides, domain)
+	}
 	current := &b.routes.current
 	hosts := b.portHosts(r)
 	positions := current.byDomain[r.port]
@@ -229,18 +244,10 @@ func (b *Builder) sniffedHosts(r routeName) []virtualHost {
 		}
 		current.byDomain[r.port] = positions
 	}
-	host := r.name[:strings.LastIndexByte(r.name, ':')]
-	var found []int
-	for _, d := range []string{r.name, host} {
-		if i, ok := positions[d]; ok && !slices.Contains(found, i) {
-			found = append(found, i)
-		}
+	if i, found := positions[domain]; found {
+		return &hosts[i]
 	}
-	var out []virtualHost
-	for _, i := range found {
-		out = append(out, hosts[i])
-	}
-	return takeAll(out)
+	return nil
 }
 
 func keepSniffed(hosts []virtualHost, name string) []virtualHost {

@@ -62,7 +62,7 @@ func (b *Builder) buildHosts(x *listenerIndex, port int, dnsDomain string, wante
 		}
 	}
 	hosts := b.nameHosts(groups, port, dnsDomain)
-	slices.SortStableFunc(hosts, func(x, y virtualHost) int { return strings.Compare(x.name, y.name) })
+	slices.SortStableFunc(hosts, compareHosts)
 	return hosts
 }
 
@@ -141,9 +141,14 @@ func (n *domainNames) take(e *expansion) (domains, sorted []string) {
 		return e.domains, e.sorted
 	}
 	n.lost = true
+	if n.contested == nil {
+		n.contested = map[int32]bool{}
+	}
 	for i, d := range e.domains {
 		if kept[i] {
 			domains = append(domains, d)
+		} else {
+			n.contested[e.lower[i]] = true
 		}
 	}
 	return domains, envoy.SortedSet(domains)

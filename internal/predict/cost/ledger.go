@@ -17,10 +17,11 @@ import (
 // Ledger collects the transfers of an audit's scopes.
 type Ledger struct {
 	remainderOf func(xdsType, proxyKind string) string
-	accounts    map[result.Ref]*account // an account of the remainder has only a name
-	lists       map[listKey][]transfer  // scopes share most of their lists
-	podBytes    map[string]int64        // result.OtherPods, by namespace
+	accounts    map[result.Ref]*account  // an account of the remainder has only a name
+	lists       map[listKey][][]transfer // scopes share most of their lists
+	podBytes    map[string]int64         // result.OtherPods, by namespace
 	routes      map[routesKey][]transfer
+	segments    xdslist.Segments[*result.Resource, []transfer]
 	pending     *sharedTransfers // not applied yet
 }
 
@@ -34,15 +35,16 @@ type sharedTransfers struct {
 
 // routesKey identifies the contributions to a route configuration, which namespaces without a Sidecar share.
 type routesKey struct {
-	name   string
-	first  *result.Contribution
-	length int
+	name        string
+	first       *result.Contribution
+	length      int
+	soleService *account // the only one on port 80, if any; see readRoute
 }
 
 // NewLedger returns an empty Ledger. remainderOf names the remainder that has the shared bytes of an xDS type.
 func NewLedger(remainderOf func(xdsType, proxyKind string) string) *Ledger {
 	return &Ledger{
-		remainderOf: remainderOf, accounts: map[result.Ref]*account{}, lists: map[listKey][]transfer{}, podBytes: map[string]int64{},
+		remainderOf: remainderOf, accounts: map[result.Ref]*account{}, lists: map[listKey][][]transfer{}, podBytes: map[string]int64{},
 		routes: map[routesKey][]transfer{},
 	}
 }
@@ -123,10 +125,9 @@ func (l *Ledger) AddScope(view *mesh.View, s *xds.ScopeResult) {
 		}
 		key := listKey{&list[0], len(list)}
 		if _, found := l.lists[key]; !found {
-			l.lists[key] = r.read(xdsType, list, rest)
-			r.transfers = nil
+			l.lists[key] = r.readSegments(xdsType, list, rest)
 		}
-		lists = append(lists, l.lists[key])
+		lists = append(lists, l.lists[key]...)
 	}
 	l.addShared(lists, kind, proxies)
 	r.inbound = true
@@ -237,12 +238,30 @@ func (r *reader) read(xdsType string, list []*result.Resource, rest *account) []
 	return r.transfers
 }
 
+// readSegments returns the transfers of each segment of a list.
+func (r *reader) readSegments(xdsType string, list []*result.Resource, rest *account) (lists [][]transfer) {
+	read := func(segment []*result.Resource) []transfer {
+		transfers := r.read(xdsType, segment, rest)
+		r.transfers = nil
+		return transfers
+	}
+	for _, transfers := range r.segments.Of(list, read) {
+		if len(transfers) > 0 {
+			lists = append(lists, transfers)
+		}
+	}
+	return lists
+}
+
 // readRoutes returns the transfers of a route configuration.
 func (r *reader) readRoutes(routes *result.Resource, rest *account) []transfer {
 	if len(routes.Contributions) == 0 {
 		return nil
 	}
-	key := routesKey{routes.Name, &routes.Contributions[0], len(routes.Contributions)}
+	key := routesKey{routes.Name, &routes.Contributions[0], len(routes.Contributions), nil}
+	if listener := xdslist.Find(r.scope.Resources.LDS, "0.0.0.0_80"); listener != nil && listener.Service != "" {
+		key.soleService = r.host(listener.Service)
+	}
 	transfers, found := r.routes[key]
 	if !found {
 		transfers = r.read("rds", []*result.Resource{routes}, rest)

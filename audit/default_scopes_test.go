@@ -1,0 +1,123 @@
+package audit_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	gocmp "github.com/google/go-cmp/cmp"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+	model "github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/audit/xds"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/predict/sharedroutes"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
+)
+
+// describeScope has a line for each resource and part, with its reasons.
+func describeScope(resources *result.Resources, reasons []result.Reason) (lines []string) {
+	for _, xdsType := range result.Types {
+		for _, r := range *resources.Of(xdsType) {
+			var because []string
+			for _, id := range r.Because {
+				because = append(because, fmt.Sprint(reasons[id]))
+			}
+			for _, c := range r.Contributions {
+				because = append(because, fmt.Sprint(c))
+			}
+			slices.Sort(because)
+			lines = append(lines, fmt.Sprintln(xdsType, r.Name, r.Service, r.Bytes, r.Digest, r.Objects, because))
+			for _, part := range r.AllParts() {
+				lines = append(lines, fmt.Sprintln(r.Name, part.Name, part.Service, part.Domains, part.To, part.By, part.Bytes, part.Digest))
+			}
+			routes, _ := sharedroutes.Message(r).(*routev3.RouteConfiguration)
+			for _, host := range routes.GetVirtualHosts() {
+				lines = append(lines, fmt.Sprintln("message", r.Name, host.GetName(), proto.Size(host)))
+			}
+		}
+	}
+	return lines
+}
+
+func describeServices(s *scope.Scope) (lines []string) {
+	for _, svc := range slices.Concat(s.Services, s.Egress[0].Services) {
+		lines = append(lines, fmt.Sprintln(svc.Host, svc.Ref, svc.Ports, svc.Pulled))
+	}
+	return lines
+}
+
+// checkDefaultScopes compares each scope with one that explains its decisions, which is never derived from another.
+func checkDefaultScopes(t *testing.T, c *audit.Computation, withCosts bool) {
+	t.Helper()
+	view := c.Mesh().Views[0]
+	derived := scope.NewScoper(view, scope.NewRecorder())
+	for _, p := range view.Proxies {
+		recorder := scope.NewExplainRecorder(func(string) bool { return false })
+		scoper := scope.NewScoper(view, recorder)
+		if diff := gocmp.Diff(describeServices(scoper.For(p)), describeServices(derived.For(p))); diff != "" {
+			t.Fatalf("services of %s (-alone +derived):\n%s", p.Namespace, diff)
+		}
+		builder := xds.New(view, scoper, recorder)
+		builder.DigestContents()
+		builder.RetainMessages()
+		if withCosts {
+			builder.Attribute()
+		}
+		got := c.Audit.ScopeByID(c.Audit.GroupByID(c.Audit.Find(p.Namespace, p.Name).Group).Scope)
+		neighbors := slices.DeleteFunc(slices.Clone(view.Proxies), func(other *model.Proxy) bool { return derived.For(other) != derived.For(p) })
+		want := builder.Project(neighbors, func(int) {}).Scopes[0]
+		if diff := gocmp.Diff(describeScope(&want.Resources, recorder.Reasons()), describeScope(&got.Resources, c.Audit.Reasons)); diff != "" {
+			t.Fatalf("resources of %s (-alone +derived):\n%s", p.Namespace, diff)
+		}
+	}
+}
+
+func TestDefaultScopesEqualCompleteBuilds(t *testing.T) {
+	meshtest.ShareShortLists(t)
+	for seed := range meshtest.Seeds(12, 150) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			snaps := meshtest.Load(t, meshtest.Teams(seed, 2)...)
+			checkDefaultScopes(t, compute(t, snaps[0], audit.Options{SharedRoutes: true, Costs: true}), true)
+			head, err := compute(t, snaps[0], audit.Options{SharedRoutes: true}).Change(snaps[1], nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			checkDefaultScopes(t, head, false)
+		})
+	}
+}
+
+func TestDefaultScopesKeepTheirCosts(t *testing.T) {
+	totals := func(snap *snapshot.Snapshot, o audit.Options, shared bool) []any {
+		defer func(usual int) { xdslist.SegmentLength = usual }(xdslist.SegmentLength)
+		defer func() { edits.NoShortcuts = false }()
+		edits.NoShortcuts = !shared
+		if shared {
+			xdslist.SegmentLength = 1
+		}
+		a, err := audit.Run(snap, o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all := []any{a.Mesh.Totals, a.Services, a.Remainder, a.Costs}
+		for i := range a.Scopes {
+			all = append(all, a.Scopes[i].Services, fmt.Sprint(a.Scopes[i].Uses))
+		}
+		return all
+	}
+	for seed := range meshtest.Seeds(12, 100) {
+		snap := meshtest.Load(t, meshtest.Teams(seed, 1)...)[0]
+		for _, o := range []audit.Options{{Brief: true, Costs: true}, {Details: true, SharedRoutes: true, Costs: true}} {
+			if diff := gocmp.Diff(totals(snap, o, false), totals(snap, o, true)); diff != "" {
+				t.Fatalf("seed %d, brief %t (-alone +derived):\n%s", seed, o.Brief, diff)
+			}
+		}
+	}
+}

@@ -1,0 +1,72 @@
+package xds
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/mesh-audit/mesh-audit/audit/envoy"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
+)
+
+// commonUses are the Uses of a default scope without its overrides.
+type commonUses struct {
+	once sync.Once
+	refs []result.Ref
+}
+
+// Uses are the objects that result.Scope.Uses is about. The list must not be changed.
+func (s *ScopeResult) Uses() []result.Ref {
+	if s.scope.Common() != nil && s.uses != nil {
+		common, _ := s.SplitUses()
+		return common
+	}
+	return s.usesOf(s.scope)
+}
+
+// SplitUses divides Uses into a list that similar scopes share, and the rest. The lists can overlap, and must not be changed.
+func (s *ScopeResult) SplitUses() (common, own []result.Ref) {
+	added, onlyAdds := s.scope.AddedDependencies()
+	if s.uses == nil || !onlyAdds || s.scope.Kind != mesh.SidecarProxy {
+		return nil, s.usesOf(s.scope)
+	}
+	s.uses.once.Do(func() { s.uses.refs = s.usesOf(s.scope.WithoutOverrides()) })
+	for _, m := range added {
+		own = append(own, m.Ref())
+	}
+	for _, host := range s.scope.Overrides().Services {
+		if svc := s.scope.Service(host); !s.hasCluster(svc) {
+			own = append(own, svc.Ref)
+		}
+	}
+	return s.uses.refs, own
+}
+
+func (s *ScopeResult) hasCluster(svc *scope.Service) bool {
+	isOfService := func(r *result.Resource) bool { return r != nil && r.Service == svc.Host }
+	hasUsualName := len(svc.Ports) > 0 && isOfService(xdslist.Find(s.Resources.CDS, envoy.OutboundCluster(svc.Ports[0].Number, "", svc.Host)))
+	return hasUsualName || slices.ContainsFunc(s.Resources.CDS, isOfService)
+}
+
+func (s *ScopeResult) usesOf(of *scope.Scope) []result.Ref {
+	if of.Kind != mesh.SidecarProxy {
+		return nil
+	}
+	dependencies := of.DependsOn()
+	out := make([]result.Ref, 0, len(dependencies))
+	for _, m := range dependencies {
+		out = append(out, m.Ref())
+	}
+	sent := make(map[string]bool, len(of.Services))
+	for _, r := range s.Resources.CDS {
+		sent[r.Service] = true
+	}
+	for _, svc := range of.Services {
+		if !sent[svc.Host] {
+			out = append(out, svc.Ref)
+		}
+	}
+	return out
+}
