@@ -115,15 +115,19 @@ func (a *Analyzer) host(message *routev3.VirtualHost) *hostAnalysis {
 	if known := a.hosts[message]; known != nil {
 		return known
 	}
-	h := &hostAnalysis{digest: a.digest(message)}
+	h := &hostAnalysis{targets: targetsOf(message), digest: a.digest(message)}
 	a.hosts[message] = h
+	return h
+}
+
+func targetsOf(message *routev3.VirtualHost) (t targets) {
 	for _, route := range message.GetRoutes() {
-		h.any = h.any || route.GetRoute().GetClusterHeader() != ""
+		t.any = t.any || route.GetRoute().GetClusterHeader() != ""
 		for _, name := range clustersOf(route.GetRoute()) {
-			h.add(name)
+			t.add(name)
 		}
 	}
-	return h
+	return t
 }
 
 var digestSeed = maphash.MakeSeed()

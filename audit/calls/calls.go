@@ -48,7 +48,7 @@ type Proxy struct {
 	inbound   *listener
 	internal  []*listener // have no address
 	tables    map[string]*table
-	clusters  map[string]*clusterv3.Cluster
+	clusters  byName[clusterv3.Cluster]
 	used      map[string]*cluster // see cluster
 	// clusterIdentity is equal for proxies that share their cluster and endpoint messages.
 	clusterIdentity uint64
@@ -63,7 +63,7 @@ type Proxy struct {
 	// Deserted tells of clusters that are not among the messages whether they have no endpoint;
 	// nil: that is not known.
 	Deserted      func(cluster string) bool
-	assignments   map[string]*endpointv3.ClusterLoadAssignment
+	assignments   byName[endpointv3.ClusterLoadAssignment]
 	expressions   map[string]*regexp.Regexp
 	exampleCache  map[string][]string // by regular expression
 	policyIndexes map[*rbacv3.RBAC]*policyIndex
@@ -85,21 +85,15 @@ func indexMessages(m Messages) *Proxy {
 	p := &Proxy{
 		byAddress:   map[netip.AddrPort]*listener{},
 		tables:      make(map[string]*table, len(m.Routes)),
-		clusters:    make(map[string]*clusterv3.Cluster, len(m.Clusters)),
+		clusters:    indexByName(m.Clusters, (*clusterv3.Cluster).GetName),
 		used:        map[string]*cluster{},
-		assignments: make(map[string]*endpointv3.ClusterLoadAssignment, len(m.Assignments)),
+		assignments: indexByName(m.Assignments, (*endpointv3.ClusterLoadAssignment).GetClusterName),
 	}
 	for _, l := range m.Listeners {
-		p.addListener(l)
+		p.addListener(newListener(l))
 	}
 	for _, rc := range m.Routes {
 		p.tables[rc.GetName()] = newTable(rc, m.Overrides[rc.GetName()])
-	}
-	for _, c := range m.Clusters {
-		p.clusters[c.GetName()] = c
-	}
-	for _, a := range m.Assignments {
-		p.assignments[a.GetClusterName()] = a
 	}
 	return p
 }

@@ -35,8 +35,8 @@ type cluster struct {
 // cluster returns nil if the proxy has no such cluster. It allocates on first use, because requests reach few of a proxy's clusters.
 func (p *Proxy) cluster(name string) *cluster {
 	c := p.used[name]
-	if c == nil && p.clusters[name] != nil {
-		c = &cluster{message: p.clusters[name]}
+	if c == nil && p.clusters.get(name) != nil {
+		c = &cluster{message: p.clusters.get(name)}
 		p.used[name] = c
 	}
 	return c
@@ -82,7 +82,7 @@ func (p *Proxy) decode(c *cluster) {
 		if name == "" {
 			name = c.message.GetName()
 		}
-		assignment = p.assignments[name]
+		assignment = p.assignments.get(name)
 	}
 	levels, sizes := map[uint32][]Endpoint{}, map[uint32]int{}
 	for _, locality := range assignment.GetEndpoints() {
@@ -202,7 +202,7 @@ func (c *cluster) speaks(asked Protocol) Protocol {
 // there is none; 0 for a connection.
 func (w *walk) upstream(t trail, name string, notFound int, out Call) {
 	c := w.proxy.cluster(name)
-	step := Step{Stage: Cluster, Name: name, Of: len(w.proxy.clusters)}
+	step := Step{Stage: Cluster, Name: name, Of: w.proxy.clusters.size}
 	if c == nil {
 		w.end(t.step(step), Outcome{Fate: Refused, Status: notFound, Flag: "NC", Details: "cluster_not_found", Cluster: name})
 		return

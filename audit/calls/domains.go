@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // exactDomains has the positions of the virtual hosts with a lowercase domain. Tables with the same number of
@@ -73,6 +75,19 @@ func (w *wildcards) add(hosts iter.Seq2[int, *routev3.VirtualHost], exact *exact
 	}
 	w.suffixes = longestFirst(w.suffixes, suffixes)
 	w.prefixes = longestFirst(w.prefixes, prefixes)
+}
+
+// moved returns the wildcards that a similar list keeps, at their positions in it.
+func (w *wildcards) moved(delta xdslist.Delta) *wildcards {
+	move := func(all []wildcard) (kept []wildcard) {
+		for _, old := range all {
+			if position := delta.Position(old.host); position >= 0 {
+				kept = append(kept, wildcard{old.text, position})
+			}
+		}
+		return kept
+	}
+	return &wildcards{suffixes: move(w.suffixes), prefixes: move(w.prefixes), any: delta.Position(w.any)}
 }
 
 func longestFirst(sorted, added []wildcard) []wildcard {

@@ -18,14 +18,14 @@ type listener struct {
 	other   *chain // the default; nil: none
 
 	proxying  []*listenerv3.ListenerFilter // the PROXY protocol filters
+	addresses []netip.AddrPort
 	ranges    addressRanges
 	last      destinationChains // see chainsFor
 	uncertain []string          // fields that are not simulated
 }
 
-func (p *Proxy) addListener(m *listenerv3.Listener) {
+func newListener(m *listenerv3.Listener) *listener {
 	l := &listener{message: m, uncertain: unsimulated(m)}
-	p.listeners = append(p.listeners, l)
 	for _, f := range m.GetListenerFilters() {
 		if strings.Contains(f.GetTypedConfig().GetTypeUrl(), ".listener.proxy_protocol.") || strings.HasSuffix(f.GetName(), ".proxy_protocol") {
 			l.proxying = append(l.proxying, f)
@@ -39,13 +39,21 @@ func (p *Proxy) addListener(m *listenerv3.Listener) {
 	}
 	for _, a := range append([]*corev3.Address{m.GetAddress()}, additional(m)...) {
 		if at, ok := tcpAddress(a); ok {
-			p.byAddress[at] = l
+			l.addresses = append(l.addresses, at)
 			if at.Addr() == netip.IPv6Unspecified() && a.GetSocketAddress().GetIpv4Compat() {
-				p.byAddress[netip.AddrPortFrom(netip.IPv4Unspecified(), at.Port())] = l
+				l.addresses = append(l.addresses, netip.AddrPortFrom(netip.IPv4Unspecified(), at.Port()))
 			}
 		}
 	}
-	switch {
+	return l
+}
+
+func (p *Proxy) addListener(l *listener) {
+	p.listeners = append(p.listeners, l)
+	for _, at := range l.addresses {
+		p.byAddress[at] = l
+	}
+	switch m := l.message; {
 	case m.GetInternalListener() != nil:
 		p.internal = append(p.internal, l)
 	case m.GetUseOriginalDst().GetValue():

@@ -3,8 +3,14 @@ package calls
 import (
 	"hash/maphash"
 	"iter"
+	"net/netip"
 
+	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
+	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // loadCache holds the indexes that proxies share. In a mesh without Sidecars, all namespaces have
@@ -14,6 +20,11 @@ type loadCache struct {
 	tables              map[*routev3.RouteConfiguration]*table // without overrides
 	identities          map[messageList]uint64
 	domains             map[tableShape]*exactDomains
+	decoded             map[*listenerv3.Listener]*listener
+
+	similarClusters    xdslist.References[byName[clusterv3.Cluster]]
+	similarAssignments xdslist.References[byName[endpointv3.ClusterLoadAssignment]]
+	similarRoutes      map[string]*xdslist.References[*hostList] // by name
 }
 
 // tableShape is equal for the route configurations that probably have their domains at the same positions.
@@ -37,11 +48,15 @@ func newLoadCache() loadCache {
 	return loadCache{
 		listeners: map[uint64]partialProxy{}, clusters: map[uint64]partialProxy{},
 		tables: map[*routev3.RouteConfiguration]*table{}, identities: map[messageList]uint64{}, domains: map[tableShape]*exactDomains{},
+		decoded: map[*listenerv3.Listener]*listener{}, similarRoutes: map[string]*xdslist.References[*hostList]{},
 	}
 }
 
 // minCachedList is the length from which hashing a list of messages costs more than a cache entry.
 const minCachedList = 64
+
+// hashMultiplier is the 64-bit FNV prime. It makes a sum of hashes depend on their order.
+const hashMultiplier = 1099511628211
 
 // identities returns a digest of the addresses of some messages.
 func identities[M any](cache *loadCache, messages []*M) (digest uint64) {
@@ -53,7 +68,7 @@ func identities[M any](cache *loadCache, messages []*M) (digest uint64) {
 		return known
 	}
 	for _, m := range messages {
-		digest = mix(digest, maphash.Comparable(digestSeed, m))
+		digest = digest*hashMultiplier + maphash.Comparable(digestSeed, m)
 	}
 	if len(messages) >= minCachedList {
 		cache.identities[list] = digest
@@ -64,10 +79,10 @@ func identities[M any](cache *loadCache, messages []*M) (digest uint64) {
 // Load is like New, but the proxies of one Analyzer index and decode shared messages only once.
 func (a *Analyzer) Load(m Messages) *Proxy {
 	listeners := identities(&a.loaded, m.Listeners)
-	p := *a.loadPart(a.loaded.listeners, listeners, Messages{Listeners: m.Listeners})
+	p := *a.loadListeners(listeners, m.Listeners)
 	p.clusterIdentity = mix(identities(&a.loaded, m.Clusters), identities(&a.loaded, m.Assignments))
 	p.sharedIdentity = mix(listeners, p.clusterIdentity)
-	upstream := a.loadPart(a.loaded.clusters, p.clusterIdentity, Messages{Clusters: m.Clusters, Assignments: m.Assignments})
+	upstream := a.loaded.loadClusters(p.clusterIdentity, Messages{Clusters: m.Clusters, Assignments: m.Assignments})
 	p.clusters, p.used, p.assignments = upstream.clusters, upstream.used, upstream.assignments
 	p.expressions, p.exampleCache, p.policyIndexes = a.matcher.expressions, a.matcher.exampleCache, a.matcher.policyIndexes
 	p.memo = a.matcher.memo
@@ -88,30 +103,82 @@ func (c *loadCache) tableOf(routes *routev3.RouteConfiguration) *table {
 		return known
 	}
 	t := newTable(routes, nil)
+	c.tables[routes] = t
+	if c.similarRoutes[routes.GetName()] == nil {
+		c.similarRoutes[routes.GetName()] = &xdslist.References[*hostList]{}
+	}
+	references := c.similarRoutes[routes.GetName()]
+	t.base, _ = references.Find(t.size(), func(base *hostList) (isSimilar bool) {
+		t.delta, isSimilar = xdslist.DeltaOf(base.message.GetVirtualHosts(), routes.GetVirtualHosts(), (*routev3.VirtualHost).GetName)
+		return isSimilar
+	})
+	if t.base != nil {
+		return t
+	}
+	references.Add(t.size(), t.hostList)
 	shape := tableShape{routes.GetName(), t.size()}
 	if c.domains[shape] == nil {
 		c.domains[shape] = t.exact
 	}
 	t.exact = c.domains[shape]
-	c.tables[routes] = t
 	return t
 }
 
-func (a *Analyzer) loadPart(cache map[uint64]partialProxy, key uint64, m Messages) *Proxy {
-	if known, ok := cache[key]; ok {
+func (a *Analyzer) loadListeners(key uint64, listeners []*listenerv3.Listener) *Proxy {
+	if known, ok := a.loaded.listeners[key]; ok {
 		return known.Proxy
 	}
-	p := indexMessages(m)
-	for _, l := range p.listeners {
-		for i, c := range l.chains {
-			l.chains[i] = a.entry(c.message).chain
-		}
-		if l.other != nil {
-			l.other = a.entry(l.other.message).chain
-		}
+	p := &Proxy{byAddress: make(map[netip.AddrPort]*listener, len(listeners)), listeners: make([]*listener, 0, len(listeners))}
+	for _, message := range listeners {
+		p.addListener(a.loadListener(message))
 	}
-	cache[key] = partialProxy{p, m}
+	a.loaded.listeners[key] = partialProxy{Proxy: p}
 	return p
+}
+
+func (a *Analyzer) loadListener(message *listenerv3.Listener) *listener {
+	if known := a.loaded.decoded[message]; known != nil {
+		return known
+	}
+	l := newListener(message)
+	for i, c := range l.chains {
+		l.chains[i] = a.entry(c.message).chain
+	}
+	if l.other != nil {
+		l.other = a.entry(l.other.message).chain
+	}
+	a.loaded.decoded[message] = l
+	return l
+}
+
+func (c *loadCache) loadClusters(key uint64, m Messages) *Proxy {
+	if known, ok := c.clusters[key]; ok {
+		return known.Proxy
+	}
+	p := &Proxy{
+		clusters:    indexSimilar(&c.similarClusters, m.Clusters, (*clusterv3.Cluster).GetName),
+		assignments: indexSimilar(&c.similarAssignments, m.Assignments, (*endpointv3.ClusterLoadAssignment).GetClusterName),
+		used:        map[string]*cluster{},
+	}
+	c.clusters[key] = partialProxy{p, m}
+	return p
+}
+
+// WithClusters returns a copy of a proxy from Load with further clusters and load assignments, which replace those of the same name.
+func (a *Analyzer) WithClusters(p *Proxy, clusters []*clusterv3.Cluster, assignments []*endpointv3.ClusterLoadAssignment) *Proxy {
+	out := new(*p)
+	out.formulas = map[ruling]formula{}
+	out.admissions = map[string]admission{}
+	if len(clusters)+len(assignments) == 0 {
+		return out
+	}
+	out.clusters = p.clusters.with(nil, clusters, (*clusterv3.Cluster).GetName)
+	out.assignments = p.assignments.with(nil, assignments, (*endpointv3.ClusterLoadAssignment).GetClusterName)
+	out.used = map[string]*cluster{}
+	added := mix(identities(&a.loaded, clusters), identities(&a.loaded, assignments))
+	out.clusterIdentity = mix(p.clusterIdentity, added)
+	out.sharedIdentity = mix(p.sharedIdentity, added)
+	return out
 }
 
 // ClusterIdentity is equal for proxies from Load that share all their cluster and endpoint messages. It is 0 for other proxies.

@@ -82,7 +82,7 @@ func (w *walk) rewrittenHost(r *request, out *Call, action *routev3.RouteAction,
 		return out.Header.Get(action.GetHostRewriteHeader())
 	case action.GetHostRewritePathRegex() != nil:
 		return w.proxy.replace(action.GetHostRewritePathRegex(), withoutQuery(r.path))
-	case action.GetAutoHostRewrite().GetValue() && w.proxy.clusters[cluster] != nil:
+	case action.GetAutoHostRewrite().GetValue() && w.proxy.clusters.get(cluster) != nil:
 		c := w.proxy.cluster(cluster)
 		if w.proxy.decode(c); len(c.endpoints) > 0 && c.named {
 			return cmp.Or(c.endpoints[0].Message.GetEndpoint().GetHostname(), c.endpoints[0].Name)

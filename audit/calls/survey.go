@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"iter"
-	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -99,7 +98,7 @@ func (l *listener) candidates(c *Call, exact bool) []*chain {
 func (a *Analyzer) appendClusters(list []*ClusterSurvey, p *Proxy, t *targets) []*ClusterSurvey {
 	names := t.clusters
 	if t.any {
-		names = slices.Sorted(maps.Keys(p.clusters))
+		names = p.clusters.sortedNames()
 	}
 	for _, name := range names {
 		list = append(list, a.Cluster(p, name))
@@ -121,11 +120,11 @@ type clusterMessages struct {
 
 // Cluster inspects one cluster of a proxy.
 func (a *Analyzer) Cluster(p *Proxy, name string) *ClusterSurvey {
-	message := p.clusters[name]
+	message := p.clusters.get(name)
 	if message == nil {
 		return &ClusterSurvey{Name: name, decoded: &cluster{}}
 	}
-	key := clusterMessages{message, p.assignments[cmp.Or(message.GetEdsClusterConfig().GetServiceName(), name)]}
+	key := clusterMessages{message, p.assignments.get(cmp.Or(message.GetEdsClusterConfig().GetServiceName(), name))}
 	survey := a.clusters[key]
 	if survey == nil {
 		c := p.cluster(name)

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // table is the route configuration of one proxy.
@@ -20,6 +22,10 @@ type hostList struct {
 	message *routev3.RouteConfiguration
 	exact   *exactDomains
 	listed  *wildcards // nil until the virtual hosts are indexed
+
+	// base is a similar list, or nil. exact then has only the virtual hosts that base lacks.
+	base  *hostList
+	delta xdslist.Delta
 }
 
 func newTable(message *routev3.RouteConfiguration, overrides map[int]*routev3.VirtualHost) *table {
@@ -46,14 +52,28 @@ func (t *table) hosts(yield func(int, *routev3.VirtualHost) bool) {
 
 // index runs when the first call needs the table.
 func (t *table) index() {
-	if t.listed == nil {
-		t.listed = &wildcards{any: -1}
-		t.listed.add(slices.All(t.message.GetVirtualHosts()), t.exact)
-	}
+	t.indexListed()
 	t.wildcards = t.listed
 	if len(t.overrides) > 0 {
 		t.wildcards = new(*t.listed)
 		t.wildcards.add(maps.All(t.overrides), t.exact)
+	}
+}
+
+func (l *hostList) indexListed() {
+	if l.listed != nil {
+		return
+	}
+	hosts := l.message.GetVirtualHosts()
+	if l.base == nil {
+		l.listed = &wildcards{any: -1}
+		l.listed.add(slices.All(hosts), l.exact)
+		return
+	}
+	l.base.indexListed()
+	l.listed = l.base.listed.moved(l.delta)
+	for _, position := range l.delta.Added {
+		l.listed.add(func(yield func(int, *routev3.VirtualHost) bool) { yield(position, hosts[position]) }, l.exact)
 	}
 }
 
@@ -69,9 +89,17 @@ func (t *table) host(authority string) int {
 	authority = strings.ToLower(authority)
 	isAuthority := func(domain string) bool { return strings.ToLower(domain) == authority }
 	last := -1
-	for position := range t.exact.positions(authority) {
+	try := func(position int) {
 		if position > last && slices.ContainsFunc(t.at(position).GetDomains(), isAuthority) {
 			last = position
+		}
+	}
+	for position := range t.exact.positions(authority) {
+		try(position)
+	}
+	if t.base != nil {
+		for position := range t.base.exact.positions(authority) {
+			try(t.delta.Position(position))
 		}
 	}
 	if last >= 0 {

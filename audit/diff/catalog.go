@@ -29,6 +29,8 @@ type catalog struct {
 	resources map[resourceSide]*wideResource
 	parts     map[partIdentity]item
 	causes    map[string]*cause
+
+	lost, gained xdslist.Segments[*result.Resource, []item]
 }
 
 // complete returns an item with all its parts.
@@ -231,11 +233,22 @@ func (c *comparer) itemsOfList(w *wideScope, xdsType string) itemSets {
 		return known
 	}
 	items := itemSets{}
-	for i, r := range list {
-		if i > 0 && list[i-1].Name >= r.Name {
+	for i := 1; i < len(list); i++ {
+		if list[i-1].Name >= list[i].Name {
 			return nil
 		}
-		items.set(c.wideResourceOf(w, xdsType, r).item, 1)
+	}
+	itemsOf := func(resources []*result.Resource) (segment []item) {
+		for _, r := range resources {
+			segment = append(segment, c.wideResourceOf(w, xdsType, r).item)
+		}
+		return segment
+	}
+	segments, _ := oriented(w.kind, &c.catalog.lost, &c.catalog.gained)
+	for _, segment := range segments.Of(list, itemsOf) {
+		for _, it := range segment {
+			items.set(it, 1)
+		}
 	}
 	c.catalog.lists[key] = items
 	return items

@@ -78,7 +78,7 @@ func (c *comparer) clusterBytes(p *pair, x extent) int64 {
 		total += c.gainsOf(p).newHosts.bytes
 	}
 	for host := range c.otherHosts(p, x) {
-		if h := facts.hosts[host]; h != nil {
+		if h := facts.of(host); h != nil {
 			total += h.clusters
 		}
 	}
@@ -98,10 +98,10 @@ func (c *comparer) assignments(p *pair, s sent) delivery {
 	case s.eds.any:
 		before, after := c.factsOf(c.base, c.baseScope(p)), c.factsOf(c.head, c.headScope(p))
 		for _, host := range distinct(s.eds.hosts) {
-			if before.hosts[host] == nil {
+			if before.of(host) == nil {
 				continue
 			}
-			for _, r := range before.hosts[host].eds {
+			for _, r := range before.of(host).eds {
 				total.add(volume{1, after.assignment(host, r.Name)}, 1)
 			}
 		}
@@ -122,7 +122,7 @@ func (c *comparer) assignments(p *pair, s sent) delivery {
 
 // assignment is the bytes of a load assignment; 0: the scope does not have it.
 func (f *scopeFacts) assignment(host, name string) int64 {
-	if h := f.hosts[host]; h != nil {
+	if h := f.of(host); h != nil {
 		for _, r := range h.eds {
 			if r.Name == name {
 				return r.Bytes

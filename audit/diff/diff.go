@@ -66,13 +66,14 @@ func Compare(base, head *result.Audit, o Options) *result.Diff {
 // side is one audit with what is looked up in it.
 type side struct {
 	*result.Audit
-	scopes    map[string]*result.Scope
-	groups    map[string]*result.Group
-	services  map[string][]*result.Service // by host
-	byRef     map[object]*result.Service
-	skipped   map[string]bool           // see skippedDocuments
-	names     fileNames                 // made when first asked for
-	generated map[object]*result.Object // see generatedFrom
+	scopes       map[string]*result.Scope
+	groups       map[string]*result.Group
+	services     map[string][]*result.Service // by host
+	byRef        map[object]*result.Service
+	skipped      map[string]bool           // see skippedDocuments
+	names        fileNames                 // made when first asked for
+	generated    map[object]*result.Object // see generatedFrom
+	isOfInterest []bool                    // parallel to Objects; see factsOf
 }
 
 func newSide(a *result.Audit) *side {
@@ -95,28 +96,30 @@ func newSide(a *result.Audit) *side {
 
 // comparer holds one comparison.
 type comparer struct {
-	base, head *side
-	out        *result.Diff
-	inputs     inputs
-	pairs      []pair
-	scopes     map[scopePair][]*found
-	resources  map[scopePair]map[typeName]bool // see resourcesOf
-	complete   map[scopePair][]int             // the pairs that get all changes of their scopes
-	index      map[changeKey]int               // of entries
-	ambient    map[ambientKey]*ambientChanges
-	entries    []*entry
-	references map[*result.Scope]*references
-	interest   interest
-	facts      map[*result.Scope]*scopeFacts
-	listFacts  map[[2]listID]*scopeFacts  // by clusters and endpoints
-	lists      map[[2]listID]*listChanges // by base and head
-	parts      xdslist.Comparer
-	gained     map[scopePair]*gains
-	refused    map[object][]refusal // see refusals; nil: not asked for
-	found      map[hazard]string    // what callers would see in between
-	hosts      map[object][]string  // of Services and ServiceEntries, once asked for
-	touched    map[string][]string  // services by the inputs that change them, once asked for
-	causing    map[string]bool      // inputs that change anything, once asked for
+	base, head   *side
+	out          *result.Diff
+	inputs       inputs
+	pairs        []pair
+	scopes       map[scopePair][]*found
+	resources    map[scopePair]map[typeName]bool // see resourcesOf
+	complete     map[scopePair][]int             // the pairs that get all changes of their scopes
+	index        map[changeKey]int               // of entries
+	ambient      map[ambientKey]*ambientChanges
+	entries      []*entry
+	references   map[*result.Scope]*references
+	interest     interest
+	facts        map[*result.Scope]*scopeFacts
+	listFacts    map[[2]listID]*scopeFacts  // by clusters and endpoints
+	lists        map[[2]listID]*listChanges // by base and head
+	parts        xdslist.Comparer
+	similar      xdslist.Pairs[result.Resource]
+	similarFacts xdslist.References[*factsReference]
+	gained       map[scopePair]*gains
+	refused      map[object][]refusal // see refusals; nil: not asked for
+	found        map[hazard]string    // what callers would see in between
+	hosts        map[object][]string  // of Services and ServiceEntries, once asked for
+	touched      map[string][]string  // services by the inputs that change them, once asked for
+	causing      map[string]bool      // inputs that change anything, once asked for
 
 	pushRules map[string]mesh.PushBehaviors // by group of the head; see rulesOf
 

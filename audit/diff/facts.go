@@ -43,7 +43,9 @@ func (c *comparer) setInterest(events []*event) {
 
 // scopeFacts is what the events need to know of a scope.
 type scopeFacts struct {
-	hosts map[string]*hostFacts // that are of interest and have clusters
+	hosts map[string]*hostFacts // that are of interest and have clusters; see of
+	base  *scopeFacts           // has all hosts that are not keys of hosts; can be nil
+	size  int                   // the number of hosts
 	fixed int64                 // bytes of the clusters of no service
 	rules map[object][]string   // hosts that a DestinationRule of interest is applied to
 	uses  map[object]bool
@@ -70,11 +72,12 @@ func (c *comparer) factsOf(s *side, scope *result.Scope) *scopeFacts {
 	}
 	f := *c.clusterFacts(scope)
 	c.facts[scope], f.uses = &f, map[object]bool{}
+	for i := len(s.isOfInterest); i < len(s.Objects); i++ {
+		s.isOfInterest = append(s.isOfInterest, c.interest.objects[objectOf(s.Objects[i].Ref)])
+	}
 	for _, i := range scope.Uses {
-		if int(i) < len(s.Objects) {
-			if o := objectOf(s.Objects[i].Ref); c.interest.objects[o] {
-				f.uses[o] = true
-			}
+		if int(i) < len(s.Objects) && s.isOfInterest[i] {
+			f.uses[objectOf(s.Objects[i].Ref)] = true
 		}
 	}
 	return &f
@@ -103,9 +106,14 @@ func (c *comparer) clusterFacts(scope *result.Scope) *scopeFacts {
 	if known := c.listFacts[key]; known != nil {
 		return known
 	}
+	c.listFacts[key] = c.deriveFacts(clusterLists{scope.Resources.CDS, scope.Resources.EDS})
+	return c.listFacts[key]
+}
+
+func (c *comparer) readFacts(lists clusterLists) *scopeFacts {
+	clusters, endpoints := lists[0], lists[1]
 	f := &scopeFacts{hosts: map[string]*hostFacts{}, rules: map[object][]string{}}
-	c.listFacts[key] = f
-	for _, r := range scope.Resources.CDS {
+	for _, r := range clusters {
 		cl, ok := parseCluster(r.Name)
 		if !ok {
 			f.fixed += r.Bytes
@@ -130,11 +138,12 @@ func (c *comparer) clusterFacts(scope *result.Scope) *scopeFacts {
 	for o, hosts := range f.rules {
 		f.rules[o] = distinct(hosts)
 	}
-	for _, r := range scope.Resources.EDS {
+	for _, r := range endpoints {
 		if cl, ok := parseCluster(r.Name); ok && f.hosts[cl.host] != nil {
 			f.hosts[cl.host].eds = append(f.hosts[cl.host].eds, r)
 		}
 	}
+	f.size = len(f.hosts)
 	for _, h := range f.hosts {
 		f.total.add(gainsOfHost(nil, h), 1)
 	}

@@ -194,7 +194,7 @@ func (c *comparer) imports(p *pair, hosts []string, namespace string) bool {
 		}
 		f := c.factsOf(s, scope)
 		for _, host := range hosts {
-			if f.hosts[host] != nil {
+			if f.of(host) != nil {
 				return true
 			}
 			for _, svc := range s.services[host] {

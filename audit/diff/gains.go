@@ -56,16 +56,16 @@ func (c *comparer) gainsOf(p *pair) *gains {
 	g := &gains{}
 	c.gained[key] = g
 	before, after := c.clusterFacts(key.base), c.clusterFacts(key.head)
-	if len(after.hosts) <= len(before.hosts) {
-		for host, facts := range after.hosts {
-			g.add(gainsOfHost(before.hosts[host], facts), 1)
+	if after.size <= before.size {
+		for host, facts := range after.allHosts {
+			g.add(gainsOfHost(before.of(host), facts), 1)
 		}
 		return g
 	}
 	*g = after.total
-	for host, facts := range before.hosts {
-		g.add(gainsOfHost(nil, after.hosts[host]), -1)
-		g.add(gainsOfHost(facts, after.hosts[host]), 1)
+	for host, facts := range before.allHosts {
+		g.add(gainsOfHost(nil, after.of(host)), -1)
+		g.add(gainsOfHost(facts, after.of(host)), 1)
 	}
 	return g
 }
@@ -78,7 +78,7 @@ func (c *comparer) otherHosts(p *pair, x extent) map[string]gains {
 	before, after := c.clusterFacts(c.baseScope(p)), c.clusterFacts(c.headScope(p))
 	out := map[string]gains{}
 	for _, host := range x.hosts {
-		if g := gainsOfHost(before.hosts[host], after.hosts[host]); !x.newHosts || g.newHosts.count == 0 {
+		if g := gainsOfHost(before.of(host), after.of(host)); !x.newHosts || g.newHosts.count == 0 {
 			out[host] = g
 		}
 	}

@@ -23,7 +23,7 @@ func (c *comparer) later() {
 	if len(about) == 0 {
 		return
 	}
-	before, after := receivers(c.base, about), receivers(c.head, about)
+	before, after := c.receivers(c.base), c.receivers(c.head)
 	for host := range about {
 		b, a := before[host], after[host]
 		if b.proxies == a.proxies {
@@ -49,31 +49,30 @@ type receiver struct {
 	bytes   int64
 }
 
-func receivers(s *side, about map[string]bool) map[string]receiver {
-	proxies := map[[2]listID]int{} // scopes without a Sidecar share their lists
+func (c *comparer) receivers(s *side) map[string]receiver {
+	proxies := map[*scopeFacts]int{} // scopes without a Sidecar share their facts, or the base of them
 	for i := range s.Groups {
-		proxies[idOfClusters(s.scopes[s.Groups[i].Scope])] += s.Groups[i].Proxies
+		for f := c.clusterFacts(s.scopes[s.Groups[i].Scope]); f != nil; f = f.base {
+			proxies[f] += s.Groups[i].Proxies
+		}
 	}
 	out := map[string]receiver{}
-	for i := range s.Scopes {
-		lists := idOfClusters(&s.Scopes[i])
-		n := proxies[lists]
-		if n == 0 {
-			continue
+	add := func(host string, facts *hostFacts, n int) {
+		if facts == nil {
+			return
 		}
-		delete(proxies, lists)
-		seen := map[string]bool{}
-		for _, r := range s.Scopes[i].Resources.CDS {
-			if cl, ok := parseCluster(r.Name); ok && about[cl.host] && !seen[cl.host] {
-				seen[cl.host] = true
-				was := out[cl.host]
-				out[cl.host] = receiver{was.proxies + n, was.bytes}
-			}
+		sum := out[host]
+		sum.proxies += n
+		for _, r := range facts.eds {
+			sum.bytes += r.Bytes * int64(n)
 		}
-		for _, r := range s.Scopes[i].Resources.EDS {
-			if cl, ok := parseCluster(r.Name); ok && about[cl.host] {
-				was := out[cl.host]
-				out[cl.host] = receiver{was.proxies, was.bytes + r.Bytes*int64(n)}
+		out[host] = sum
+	}
+	for f, n := range proxies {
+		for host, facts := range f.hosts {
+			add(host, facts, n)
+			if f.base != nil {
+				add(host, f.base.hosts[host], -n)
 			}
 		}
 	}

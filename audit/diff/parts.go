@@ -47,7 +47,8 @@ func (c *comparer) sharedList(x *pairView, xdsType string) []*found {
 // list compares the resources of one type, both sorted by name.
 func (c *comparer) list(xdsType string, base, head []*result.Resource) []*found {
 	var out []*found
-	for old, current := range xdslist.ByName(base, head) {
+	isSame := func(old, current *result.Resource) bool { return len(c.resource(xdsType, old, current)) == 0 }
+	for old, current := range xdslist.ByName(c.similar.Candidates(base, head, xdslist.NameOf, isSame)) {
 		if old == nil || current == nil {
 			out = append(out, whole(xdsType, old, current))
 		} else {

@@ -127,8 +127,8 @@ func (c *comparer) recipients() (list []*recipients) {
 	for i := range c.head.Groups {
 		g := &c.head.Groups[i]
 		p := &pair{base: g, head: g}
-		imported := c.clusterFacts(c.headScope(p)).hosts
-		unimported := slices.DeleteFunc(served(g), func(host string) bool { return imported[host] != nil || !c.interest.hosts[host] })
+		imported := c.clusterFacts(c.headScope(p))
+		unimported := slices.DeleteFunc(served(g), func(host string) bool { return imported.of(host) != nil || !c.interest.hosts[host] })
 		k := key{g.Scope, g.Namespace, g.Kind, g.Cluster, strings.Join(unimported, " ")}
 		r := byKey[k]
 		if r == nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 var callerUnknown = &Rule{
@@ -84,12 +85,13 @@ func (p *Pass) tellsCallers(server *mesh.Proxy) bool {
 // plaintextTo reports a cluster to which DestinationRules have all callers send plaintext.
 func (p *Pass) plaintextTo(view *mesh.View, cluster string) bool {
 	if p.scopesWithRule == nil {
-		p.scopesWithRule = map[string][][]*result.Scope{}
+		p.scopesWithRule = map[string][]*result.Scope{}
+		var seen xdslist.Seen[*result.Resource]
 		for _, scopes := range p.scopesByClusters() {
-			for _, r := range scopes[0].Resources.CDS {
+			for _, r := range seen.Add(scopes[0].Resources.CDS) {
 				if len(r.Parts) > 0 && r.Parts[0].Rule != nil && *r.Parts[0].Rule != "" {
 					host := envoy.ParseClusterName(r.Name).Host
-					p.scopesWithRule[host] = append(p.scopesWithRule[host], scopes)
+					p.scopesWithRule[host] = append(p.scopesWithRule[host], scopes[0])
 				}
 			}
 		}
@@ -97,9 +99,15 @@ func (p *Pass) plaintextTo(view *mesh.View, cluster string) bool {
 	sends := func(s *result.Scope, plaintext bool) bool {
 		return p.Proxy(p.groups[s.ID][0]).View == view && p.disablesTLS(s, cluster) == plaintext && p.leadsTo(s, cluster)
 	}
-	if !slices.ContainsFunc(p.scopesWithRule[envoy.ParseClusterName(cluster).Host], func(scopes []*result.Scope) bool {
-		return p.disablesTLS(scopes[0], cluster) && slices.ContainsFunc(scopes, func(s *result.Scope) bool { return sends(s, true) })
-	}) {
+	disablesTLS := func(s *result.Scope) bool { return p.disablesTLS(s, cluster) }
+	if !slices.ContainsFunc(p.scopesWithRule[envoy.ParseClusterName(cluster).Host], disablesTLS) {
+		return false
+	}
+	hasSender := false
+	for s := range p.scopes() {
+		hasSender = hasSender || sends(s, true)
+	}
+	if !hasSender {
 		return false
 	}
 	for s := range p.scopes() {

@@ -112,10 +112,8 @@ func (p *Pass) serviceSamples() (samples []*serviceSample) {
 	type way struct {
 		view                   *mesh.View
 		clientCluster, network string
-		cluster, rule          string
-		empty                  bool
 	}
-	known := map[way]*serviceSample{}
+	known := map[way]*sampledClusters{}
 	type clusterLists struct {
 		way
 		clusters, endpoints **result.Resource // the first elements; scopes without a Sidecar share the lists
@@ -141,27 +139,24 @@ func (p *Pass) serviceSamples() (samples []*serviceSample) {
 				empty[r.Name] = true
 			}
 		}
-		for _, r := range s.Resources.CDS {
-			if r.Service == "" || !strings.HasPrefix(r.Name, "outbound|") || !strings.Contains(r.Name, "||") {
-				continue
+		if known[lists.way] == nil {
+			known[lists.way] = &sampledClusters{byKey: map[[2]string]*sampledCluster{}}
+		}
+		for cluster := range known[lists.way].in(s.Resources.CDS) {
+			slot := &cluster.withEndpoints
+			if empty[cluster.name] {
+				slot = &cluster.withoutEndpoints
 			}
-			w := way{view: client.View, clientCluster: client.Cluster, network: client.Network, cluster: r.Name, empty: empty[r.Name]}
-			if len(r.Parts) > 0 && r.Parts[0].Rule != nil {
-				w.rule = *r.Parts[0].Rule
+			if !slot.isKnown {
+				*slot = sampleSlot{p.sampleOf(client, p.groups[s.ID][0], envoy.ParseClusterName(cluster.name)), true}
+				samples = append(samples, slot.sample)
 			}
-			sample, seen := known[w]
-			if !seen {
-				if sample = p.sampleOf(client, p.groups[s.ID][0], envoy.ParseClusterName(r.Name)); sample != nil {
-					samples = append(samples, sample)
-				}
-				known[w] = sample
-			}
-			if sample != nil {
-				sample.clients = append(sample.clients, sharing)
+			if slot.sample != nil {
+				slot.sample.clients = append(slot.sample.clients, sharing)
 			}
 		}
 	}
-	return samples
+	return slices.DeleteFunc(samples, func(sample *serviceSample) bool { return sample == nil })
 }
 
 // sampleOf returns nil for a service that workloads are not expected to call.

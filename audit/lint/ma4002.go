@@ -5,6 +5,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 var namespaceUnscoped = &Rule{
@@ -12,18 +13,18 @@ var namespaceUnscoped = &Rule{
 	Needs: []string{"Sidecar", "Service"},
 	Run: func(p *Pass) {
 		for _, view := range p.Mesh.Views {
-			byList := map[**result.Resource]map[string]int64{} // scopes share their lists
+			var segments xdslist.Segments[*result.Resource, map[string]int64]
+			sum := func(list []*result.Resource) map[string]int64 { return bytesByNamespace(view, list) }
 			costs := p.weighScopes(view, result.Sidecar, func(s *result.Scope) map[string]int64 {
 				var others int64
+				namespace := p.groups[s.ID][0].Namespace
 				for _, list := range [][]*result.Resource{s.Resources.CDS, s.Resources.EDS, s.Resources.LDS} {
 					if len(list) == 0 || !s.By.IsZero() {
 						continue
 					}
-					if byList[&list[0]] == nil {
-						byList[&list[0]] = bytesByNamespace(view, list)
+					for _, bytes := range segments.Of(list, sum) {
+						others += bytes["*"] - bytes[namespace]
 					}
-					bytes := byList[&list[0]]
-					others += bytes["*"] - bytes[p.groups[s.ID][0].Namespace]
 				}
 				return map[string]int64{"others": others}
 			})

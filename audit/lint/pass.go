@@ -80,11 +80,11 @@ type Pass struct {
 	routers   map[string][]result.Ref           // see routersOfHosts
 	parts     map[string][]placedPart           // see partsOf
 
-	byNamespace    map[string][]*result.Group   // "" has all groups; see guarded
-	gatewayGroups  []*result.Group              // see gateways
-	ports          map[portKey][2]bool          // see onPort
-	lastClusters   clusterVerdicts              // see verdictsFor
-	scopesWithRule map[string][][]*result.Scope // by the host that the DestinationRule applies to; see plaintextTo
+	byNamespace    map[string][]*result.Group // "" has all groups; see guarded
+	gatewayGroups  []*result.Group            // see gateways
+	ports          map[portKey][2]bool        // see onPort
+	lastClusters   clusterVerdicts            // see verdictsFor
+	scopesWithRule map[string][]*result.Scope // one for each distinct cluster with a DestinationRule, by host; see plaintextTo
 	ambient        func() *ambientMesh
 	toTLSPorts     func() []*tlsPort
 

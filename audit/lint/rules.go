@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 type destinationRule = snapshot.Config[*networking.DestinationRule]
@@ -33,8 +34,9 @@ func (p *Pass) unusedRules() []unusedRule {
 func (p *Pass) findUnused() []unusedRule {
 	out := []unusedRule{}
 	applied := map[string]bool{}
+	var seen xdslist.Seen[*result.Resource]
 	for _, scopes := range p.scopesByClusters() {
-		for _, r := range scopes[0].Resources.CDS {
+		for _, r := range seen.Add(scopes[0].Resources.CDS) {
 			for j := range r.Parts {
 				if rule := r.Parts[j].Rule; rule != nil {
 					applied[*rule] = true

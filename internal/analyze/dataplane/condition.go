@@ -104,6 +104,17 @@ func (n *Network) SharedConfig(pod *Pod) uint64 {
 // specific domains. It is 0 for a pod without a sidecar. Unlike SharedConfig, it reads the whole configuration.
 func (n *Network) Skeleton(pod *Pod) uint64 { return n.outboundDigest(pod, n.Analyzer.Skeleton) }
 
+// OutboundFaults is equal for sidecars that reject the same resources, and lack the clusters of the same callouts.
+func (n *Network) OutboundFaults(pod *Pod) uint64 {
+	return n.outboundDigest(pod, func(*calls.Proxy) uint64 {
+		var fp Fingerprint
+		for _, c := range n.blockedCallouts(pod) {
+			fp.addText(c.Cluster)
+		}
+		return fp.Digest
+	})
+}
+
 // outboundDigest adds the rejected resources to a digest of a pod's outbound configuration.
 func (n *Network) outboundDigest(pod *Pod, digest func(*calls.Proxy) uint64) uint64 {
 	if !pod.HasProxy() {

@@ -31,6 +31,8 @@ type configCache struct {
 	envoys   map[any]*calls.Proxy                                 // by the key from source
 	fixed    map[xdslist.Key[*result.Resource]][]*result.Resource // the clusters of a list that belong to no service
 	lists    map[xdslist.Key[*result.Resource]]any                // see sharedMessages
+
+	reuse *endpointReuse // see Network.ReuseConfig; can be nil
 }
 
 type configBuilder struct {
@@ -64,6 +66,8 @@ func (c *configCache) builder(view *mesh.View) *configBuilder {
 	if c.builders[view] == nil {
 		recorder := scope.NewRecorder()
 		scoper := scope.NewScoper(view, recorder)
+		scoper.BriefReasons() // nothing reads the reasons, and more scopes share their clusters
+		scoper.OmitEgressReasons()
 		c.builders[view] = &configBuilder{xds.New(view, scoper, recorder), scoper}
 		c.builders[view].RetainMessages()
 		c.builders[view].ShareRoutes()
@@ -86,6 +90,11 @@ func (c *configCache) source(proxy *mesh.Proxy, inbound bool) (key any, load fun
 			return c.scopes[group.Scope], func() result.Resources { return c.scopes[group.Scope].Resources }
 		}
 	}
+	return c.built(proxy, inbound)
+}
+
+// built is like source, but ignores the audit.
+func (c *configCache) built(proxy *mesh.Proxy, inbound bool) (key any, load func() result.Resources) {
 	b := c.builder(proxy.View)
 	if inbound {
 		return workloadKey{b.scoper.For(proxy), b.InboundKey(proxy)}, func() result.Resources { return b.Inbound(proxy) }
@@ -120,7 +129,15 @@ func (n *Network) Envoy(pod *Pod, via calls.Via) *calls.Proxy {
 	if *cached != nil {
 		return *cached
 	}
-	key, load := n.configs.source(pod.proxy, inbound)
+	source := n.configs.source
+	if n.configs.reuse != nil {
+		*cached = n.reusedEnvoy(pod, inbound)
+		if *cached != nil {
+			return *cached
+		}
+		source = n.configs.built // the audit has the earlier endpoints
+	}
+	key, load := source(pod.proxy, inbound)
 	if n.configs.envoys[key] == nil {
 		resources := load()
 		n.configs.envoys[key] = n.NewEnvoy(pod.proxy, calls.Messages{

@@ -87,11 +87,15 @@ func NewImpact(base, head *Network, edited edits.List, namespaces ...string) *Im
 			}
 		}
 	}
-	outbound := outboundComparer{Impact: x, byLists: map[[4]**result.Resource]*affectedClusters{}, byEndpoints: map[any]bool{}}
-	outbound.hosts = map[string]bool{}
+	outbound := newOutboundComparer(x)
 	for pod := range x.pods {
 		for _, target := range pod.Proxy().Targets {
 			outbound.hosts[target.Service.Host] = true
+		}
+	}
+	for pair := range scopes {
+		if !outbound.addClusters(&pair[0].Resources, &pair[1].Resources) {
+			return nil
 		}
 	}
 	for pair := range scopes {

@@ -20,23 +20,28 @@ import (
 // outboundComparer adds the affected parts of sidecars' outbound configurations to an Impact.
 type outboundComparer struct {
 	*Impact
-	byLists     map[[4]**result.Resource]*affectedClusters // see clusters
-	byEndpoints map[any]bool                               // by load assignment
-	hosts       map[string]bool                            // of the affected pods, which a route can name even without a cluster
-}
+	byEndpoints map[any]bool    // by load assignment
+	hosts       map[string]bool // of the affected pods, which a route can name even without a cluster
+	affected    map[string]bool // the clusters that are affected in any scope, and their hosts
 
-// affectedClusters are the affected clusters of some scopes, with the comparisons that depend on them.
-type affectedClusters struct {
-	names  map[string]bool // of the clusters and their hosts
-	routes xdslist.Comparer
+	compared                       map[[4]xdslist.Key[*result.Resource]]bool // see addClusters
+	clusters, endpoints, listeners xdslist.Pairs[result.Resource]
+	routes                         xdslist.Comparer
 	// routed has the unchanged listeners that use route configurations, for each pair of lists that has been compared.
 	routed map[[2]xdslist.Key[*result.Resource]][]*result.Resource
 }
 
-// addScope returns false if any destination can be affected.
+func newOutboundComparer(x *Impact) *outboundComparer {
+	return &outboundComparer{
+		Impact: x, byEndpoints: map[any]bool{}, hosts: map[string]bool{}, affected: map[string]bool{},
+		compared: map[[4]xdslist.Key[*result.Resource]]bool{}, routed: map[[2]xdslist.Key[*result.Resource]][]*result.Resource{},
+	}
+}
+
+// addScope returns false if any destination can be affected. Call it after addClusters has read all scopes.
 func (c *outboundComparer) addScope(before, after *result.Resources) bool {
-	clusters, routes := c.clusters(before, after), map[string][]string{} // the affected domains of each route configuration
-	if clusters == nil || !slices.EqualFunc(before.ECDS, after.ECDS, sameResource) {
+	routes := map[string][]string{} // the affected domains of each route configuration
+	if !slices.EqualFunc(before.ECDS, after.ECDS, sameResource) {
 		return false
 	}
 	for old, current := range xdslist.ByName(before.RDS, after.RDS) {
@@ -44,9 +49,9 @@ func (c *outboundComparer) addScope(before, after *result.Resources) bool {
 			routes[cmp.Or(old, current).Name] = []string{"*"}
 			continue
 		}
-		routes[old.Name] = c.affectedDomains(old, current, clusters)
+		routes[old.Name] = c.affectedDomains(old, current)
 	}
-	routed, isBounded := c.addListeners(before.LDS, after.LDS, clusters)
+	routed, isBounded := c.addListeners(before.LDS, after.LDS)
 	for _, listener := range routed {
 		for _, name := range envoy.RouteNames(listener.Parts) {
 			isBounded = isBounded && c.addListener(listener, routes[name])
@@ -56,13 +61,16 @@ func (c *outboundComparer) addScope(before, after *result.Resources) bool {
 }
 
 // addListeners marks the listeners that differ or lead directly to an affected cluster. It returns the others that use routes.
-func (c *outboundComparer) addListeners(before, after []*result.Resource, clusters *affectedClusters) (routed []*result.Resource, ok bool) {
+func (c *outboundComparer) addListeners(before, after []*result.Resource) (routed []*result.Resource, ok bool) {
 	key := [2]xdslist.Key[*result.Resource]{xdslist.KeyOf(before), xdslist.KeyOf(after)}
-	if known, isCompared := clusters.routed[key]; isCompared {
+	if known, isCompared := c.routed[key]; isCompared {
 		return known, true
 	}
-	isAffected := func(chain result.Part) bool { return c.leadsToAny(&chain, clusters.names) }
-	for old, current := range xdslist.ByName(before, after) {
+	isAffected := func(chain result.Part) bool { return c.leadsToAny(&chain, c.affected) }
+	isIrrelevant := func(old, current *result.Resource) bool {
+		return sameResource(old, current) && !slices.ContainsFunc(current.Parts, isAffected) && len(envoy.RouteNames(current.Parts)) == 0
+	}
+	for old, current := range xdslist.ByName(c.listeners.Candidates(before, after, xdslist.NameOf, isIrrelevant)) {
 		if !sameResource(old, current) || slices.ContainsFunc(current.Parts, isAffected) {
 			if !c.addListener(old, []string{"*"}) || !c.addListener(current, []string{"*"}) {
 				return nil, false
@@ -71,7 +79,7 @@ func (c *outboundComparer) addListeners(before, after []*result.Resource, cluste
 			routed = append(routed, current)
 		}
 	}
-	clusters.routed[key] = routed
+	c.routed[key] = routed
 	return routed, true
 }
 
@@ -119,38 +127,47 @@ func (c *outboundComparer) addDomain(domain string, port int) {
 	}
 }
 
-// clusters returns the names and hosts of the affected clusters, or nil if a cluster differs that inbound listeners can also use.
-func (c *outboundComparer) clusters(before, after *result.Resources) *affectedClusters {
-	var key [4]**result.Resource // scopes without a Sidecar share their lists
+// addClusters marks the affected clusters of a scope. It returns false if a cluster differs that inbound listeners can also use.
+func (c *outboundComparer) addClusters(before, after *result.Resources) bool {
+	var key [4]xdslist.Key[*result.Resource] // scopes without a Sidecar can share their lists
 	for i, list := range [][]*result.Resource{before.CDS, before.EDS, after.CDS, after.EDS} {
-		if len(list) > 0 {
-			key[i] = &list[0]
+		key[i] = xdslist.KeyOf(list)
+	}
+	if c.compared[key] {
+		return true
+	}
+	c.compared[key] = true
+	for old, current := range xdslist.ByName(c.endpoints.Candidates(before.EDS, after.EDS, xdslist.NameOf, c.sparesEndpoints)) {
+		if r := cmp.Or(old, current); !c.sparesEndpoints(old, current) {
+			c.affected[r.Name], c.affected[backendOf(r.Name).Host] = true, true
 		}
 	}
-	if known := c.byLists[key]; known != nil {
-		return known
-	}
-	affected := map[string]bool{}
-	for old, current := range xdslist.ByName(before.EDS, after.EDS) {
-		if r := cmp.Or(old, current); !sameResource(old, current) || c.reachesAffectedPod(r.Message) {
-			affected[r.Name], affected[backendOf(r.Name).Host] = true, true
-		}
-	}
-	for old, current := range xdslist.ByName(before.CDS, after.CDS) {
+	for old, current := range xdslist.ByName(c.clusters.Candidates(before.CDS, after.CDS, xdslist.NameOf, c.sparesCluster)) {
 		r, same := cmp.Or(old, current), sameResource(old, current)
 		if !same && r.Service == "" {
-			return nil
+			return false
 		} else if !same {
-			affected[backendOf(r.Name).Host] = true // for the detours of a route whose own cluster is missing or empty
+			c.affected[backendOf(r.Name).Host] = true // for the detours of a route whose own cluster is missing or empty
 		}
-		cluster, _ := r.Message.(*clusterv3.Cluster)
-		if !same || cluster == nil || cluster.GetClusterType() != nil || cluster.GetOriginalDstLbConfig() != nil ||
-			affected[cmp.Or(cluster.GetEdsClusterConfig().GetServiceName(), r.Name)] || c.reachesAffectedPod(cluster.GetLoadAssignment()) {
-			affected[r.Name] = true
+		if !c.sparesCluster(old, current) {
+			c.affected[r.Name] = true
 		}
 	}
-	c.byLists[key] = &affectedClusters{names: affected, routed: map[[2]xdslist.Key[*result.Resource]][]*result.Resource{}}
-	return c.byLists[key]
+	return true
+}
+
+func (c *outboundComparer) sparesEndpoints(old, current *result.Resource) bool {
+	return sameResource(old, current) && !c.reachesAffectedPod(old.Message)
+}
+
+// sparesCluster reports whether only the load assignment of the same name can affect a cluster.
+func (c *outboundComparer) sparesCluster(old, current *result.Resource) bool {
+	if !sameResource(old, current) {
+		return false
+	}
+	cluster, _ := old.Message.(*clusterv3.Cluster)
+	return cluster != nil && cluster.GetClusterType() == nil && cluster.GetOriginalDstLbConfig() == nil &&
+		cmp.Or(cluster.GetEdsClusterConfig().GetServiceName(), old.Name) == old.Name && !c.reachesAffectedPod(cluster.GetLoadAssignment())
 }
 
 func (c *outboundComparer) reachesAffectedPod(message any) bool {
@@ -167,12 +184,12 @@ func (c *outboundComparer) reachesAffectedPod(message any) bool {
 	return affected
 }
 
-// affectedDomains returns the domains of the virtual hosts that differ, and of those that lead to the given clusters.
-func (c *outboundComparer) affectedDomains(before, after *result.Resource, clusters *affectedClusters) (domains []string) {
+// affectedDomains returns the domains of the virtual hosts that differ, and of those that lead to an affected cluster.
+func (c *outboundComparer) affectedDomains(before, after *result.Resource) (domains []string) {
 	isSpared := func(old, current *result.Part) bool {
-		return old.Digest != 0 && old.Digest == current.Digest && !c.leadsToAny(current, clusters.names)
+		return old.Digest != 0 && old.Digest == current.Digest && !c.leadsToAny(current, c.affected)
 	}
-	for old, current := range xdslist.VirtualHostsByName(clusters.routes.Candidates(before, after, isSpared)) {
+	for old, current := range xdslist.VirtualHostsByName(c.routes.Candidates(before, after, isSpared)) {
 		if old == nil || current == nil || !isSpared(old, current) {
 			domains = append(append(domains, cmp.Or(old, current).Domains...), cmp.Or(current, old).Domains...)
 		}

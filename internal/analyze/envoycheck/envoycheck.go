@@ -134,6 +134,21 @@ func (c *Checker) visit(m protoreflect.Message, f *findings) {
 		f.merge(c.extension(extension))
 		return
 	}
+	// Namespaces with private hosts have their own TLS listeners, which share most of their chains.
+	chain, _ := m.Interface().(*listenerv3.FilterChain)
+	if c.resources != nil && len(chain.GetFilterChainMatch().GetServerNames()) > 0 {
+		own, known := c.resources[chain]
+		if !known {
+			c.visitFields(m, &own)
+			c.resources[chain] = own
+		}
+		f.merge(own)
+		return
+	}
+	c.visitFields(m, f)
+}
+
+func (c *Checker) visitFields(m protoreflect.Message, f *findings) {
 	// Envoy checks every duration in a resource (validateDurationFields in source/common/protobuf/utility.cc).
 	if d, ok := m.Interface().(*durationpb.Duration); ok && (d.GetSeconds() < 0 || d.GetNanos() < 0) {
 		f.merge(findings{problem: problemf("", "the duration %s is negative", d.AsDuration())})

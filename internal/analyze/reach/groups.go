@@ -24,6 +24,8 @@ type class struct {
 	// indexed is, in each mesh, the first sided class whose profile differs at most in its namespace and its overrides,
 	// as those of all namespaces without a Sidecar do.
 	indexed [2]int
+	// reference is, in each mesh, the sided class whose configuration the index has in full. See variationIndex.
+	reference [2]int
 }
 
 // sharedProfile is a profile without the namespace and the overrides.
@@ -47,14 +49,17 @@ func sideOf(sidedClass int) int { return sidedClass % 2 }
 // classes know a given destination, and all others share a few fallbacks.
 type grouper struct {
 	*Comparison
-	index       *configIndex
-	classes     []*class
-	resolvers   []*class                  // one for each combination of settings
-	fallbacks   map[target]*portFallbacks // filled on first use
-	byProfile   [2]map[dataplane.Profile]*class
-	byShared    [2]map[sharedProfile]int // class.indexed
-	sameProfile map[int][]int            // classes, by class.profile
-	sameIndexed map[int][]int            // classes, by class.indexed
+	index         *configIndex
+	variations    *variationIndex
+	classes       []*class
+	resolvers     []*class                  // one for each combination of settings
+	fallbacks     map[target]*portFallbacks // filled on first use
+	byProfile     [2]map[dataplane.Profile]*class
+	byShared      [2]map[sharedProfile]int // class.indexed
+	sameProfile   map[int][]int            // classes, by class.profile
+	sameIndexed   map[int][]int            // classes, by class.indexed
+	sameReference map[int][]int            // classes, by class.reference
+	referenceOf   map[int]int              // class.reference, by class.indexed
 
 	workloads   Set
 	modified    Set // workloads whose identity or labels differ between the meshes
@@ -71,6 +76,7 @@ func newGrouper(c *Comparison) *grouper {
 		byIdentity: [2]map[string][]int{{}, {}}, matching: [2]map[string]Set{{}, {}},
 		byProfile: [2]map[dataplane.Profile]*class{{}, {}}, sameProfile: map[int][]int{},
 		byShared: [2]map[sharedProfile]int{{}, {}}, sameIndexed: map[int][]int{},
+		variations: newVariationIndex(), sameReference: map[int][]int{}, referenceOf: map[int]int{},
 		byNamespace: [2]map[namespaceKey]*namespaceClients{{}, {}},
 	}
 	byProfiles := map[[2]dataplane.Profile]*class{}
@@ -111,6 +117,8 @@ func (g *grouper) addClass(first *Client, profiles [2]dataplane.Profile) *class 
 			added.profile[side] = sided(len(g.classes), side)
 			added.indexed[side] = g.indexProfile(added.profile[side], pod, profiles[side])
 		}
+		added.reference[side] = g.referenceOf[added.indexed[side]]
+		g.sameReference[added.reference[side]] = append(g.sameReference[added.reference[side]], len(g.classes))
 		g.sameProfile[added.profile[side]] = append(g.sameProfile[added.profile[side]], len(g.classes))
 		g.sameIndexed[added.indexed[side]] = append(g.sameIndexed[added.indexed[side]], len(g.classes))
 	}
@@ -132,9 +140,9 @@ func (g *grouper) indexProfile(class int, pod *dataplane.Pod, profile dataplane.
 		return indexed
 	}
 	g.byShared[side][shared] = class
+	g.referenceOf[class] = class
 	if pod.HasProxy() {
-		g.index.add(class, side, g.Networks[side], pod)
-		g.index.skeletons[class] = mix(g.Networks[side].Skeleton(pod), profile.Settings)
+		g.referenceOf[class] = g.indexConfig(class, pod, profile)
 	}
 	return class
 }

@@ -13,7 +13,7 @@ import (
 // sidecars. A sidecar treats every other destination on a port in the same way.
 type configIndex struct {
 	// The values are sets of classes, numbered by the function sided.
-	hosts     hostIndex // has class.indexed
+	hosts     hostIndex // has class.reference
 	overrides hostIndex // has class.profile
 	byAddress map[netip.Addr]*Set
 	byPrefix  map[netip.Prefix]*Set
@@ -73,25 +73,29 @@ func (x *configIndex) add(class, side int, network *dataplane.Network, pod *data
 		x.addTarget(target{hostPort: hostPort{port: int(sample.Port())}, scheme: dataplane.TCP}, hostFor(sample.Addr()))
 	}
 	for chain := range network.Analyzer.ChainMatches(network.Envoy(pod, calls.Outbound).WithoutOverrides()) {
-		address := chain.Address.Addr()
-		t := target{hostPort: hostPort{port: int(chain.Address.Port())}, scheme: schemeFor(chain, chain.TLS)}
-		if t.port == pod.Proxy().HTTPProxyPort() { // it serves the same hosts as the other listeners
-			continue
-		}
-		if chain.Bound && (address.IsLoopback() || address.IsUnspecified()) {
-			if t.listener = address; address.IsUnspecified() {
-				t.listener = loopback
-			}
-			setAt(x.byAddress, t.listener).Add(class)
-		}
-		if !address.IsUnspecified() {
-			setAt(x.byAddress, address).Add(class)
-		}
-		if t.listener.IsValid() && !chain.HTTP || !t.listener.IsValid() && address.IsUnspecified() {
-			x.addTarget(t, "*")
-		}
-		x.addMatches(class, side, t, chain)
+		x.addChain(class, side, pod, chain)
 	}
+}
+
+func (x *configIndex) addChain(class, side int, pod *dataplane.Pod, chain *calls.ChainMatch) {
+	address := chain.Address.Addr()
+	t := target{hostPort: hostPort{port: int(chain.Address.Port())}, scheme: schemeFor(chain, chain.TLS)}
+	if t.port == pod.Proxy().HTTPProxyPort() { // it serves the same hosts as the other listeners
+		return
+	}
+	if chain.Bound && (address.IsLoopback() || address.IsUnspecified()) {
+		if t.listener = address; address.IsUnspecified() {
+			t.listener = loopback
+		}
+		setAt(x.byAddress, t.listener).Add(class)
+	}
+	if !address.IsUnspecified() {
+		setAt(x.byAddress, address).Add(class)
+	}
+	if t.listener.IsValid() && !chain.HTTP || !t.listener.IsValid() && address.IsUnspecified() {
+		x.addTarget(t, "*")
+	}
+	x.addMatches(class, side, t, chain)
 }
 
 func (x *configIndex) addMatches(class, side int, t target, chain *calls.ChainMatch) {

@@ -2,6 +2,7 @@ package reach
 
 import (
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -14,9 +15,9 @@ type portFallbacks struct {
 	groups []Set       // the clients that treat them in the same way
 	keys   [][2]uint64 // by class; equal, in one mesh, for the same treatment
 
-	// The blocks, by class.profile and class.indexed in the mesh of grouper.coarseSide
-	byProfile, byIndexed map[int][]*block
-	byNamespace          map[string][]*block
+	// The blocks, by class.profile, class.indexed and class.reference in the mesh of grouper.coarseSide
+	byProfile, byIndexed, byReference map[int][]*block
+	byNamespace                       map[string][]*block
 }
 
 // block has the classes that only their profile in the finer mesh distinguishes. If a change gives each workload a Sidecar,
@@ -83,13 +84,21 @@ func (g *grouper) partition(d *Destination) (parts []Set, err error) {
 func (g *grouper) specificParts(d *Destination, fallbacks *portFallbacks) (parts []Set) {
 	hosts := []string{d.Request.Host, d.Request.Header.Get("Host")}
 	owners := g.index.hosts.ownersOf(hosts...)
-	knowing, overriding := g.classesThatKnow(d, owners), unionOf(g.index.overrides.ownersOf(hosts...))
+	addresses := g.addressesOf(d)
+	knowing := unionOf(owners) // the references for which the destination can differ from an unknown host
+	for _, address := range addresses {
+		g.index.addClassesForAddress(&knowing, address)
+	}
+	varying := g.variations.classesFor(hosts, addresses, d.Request.Port)
+	overriding := unionOf(g.index.overrides.ownersOf(hosts...))
 	treatment := func(id, side int) uint64 {
 		switch c := g.classes[id]; {
 		case overriding.Has(c.profile[side]):
 			return mix(0, c.profile[side])
-		case knowing.Has(c.indexed[side]):
-			return g.index.treatmentKey(c.indexed[side], owners)
+		case varying.Has(c.indexed[side]):
+			return mix(1, c.indexed[side])
+		case knowing.Has(c.reference[side]):
+			return g.index.treatmentKey(c.reference[side], owners)
 		}
 		return fallbacks.keys[id][side]
 	}
@@ -116,7 +125,8 @@ func (g *grouper) specificParts(d *Destination, fallbacks *portFallbacks) (parts
 			}
 		}
 	}
-	addAll(knowing, fallbacks.byIndexed, g.sameIndexed)
+	addAll(knowing, fallbacks.byReference, g.sameReference)
+	addAll(varying, fallbacks.byIndexed, g.sameIndexed)
 	addAll(overriding, fallbacks.byProfile, g.sameProfile)
 	for _, id := range exceptions {
 		c := g.classes[id]
@@ -140,19 +150,17 @@ func (g *grouper) specificParts(d *Destination, fallbacks *portFallbacks) (parts
 // usesSearchPath reports whether a name can resolve differently in each namespace.
 func usesSearchPath(host string) bool { return strings.Count(host, ".") < 2 && host != calls.Unknown }
 
-// classesThatKnow returns the values of class.indexed for which a destination can differ from an unknown host.
-func (g *grouper) classesThatKnow(d *Destination, owners []*Set) Set {
-	classes := unionOf(owners)
-	host := d.Request.Host
-	g.index.addClassesForAddress(&classes, dataplane.ExternalAddress) // their fallback depends on that address
+// addressesOf returns the addresses that decide how any client treats a destination.
+func (g *grouper) addressesOf(d *Destination) []netip.Addr {
+	addresses := []netip.Addr{dataplane.ExternalAddress} // the fallbacks depend on it
 	for _, resolver := range g.resolvers {
 		for side, network := range g.Networks {
-			for _, record := range network.Resolve(g.Clients[resolver.first].Pods[side], host, d.Request.Port).Records {
-				g.index.addClassesForAddress(&classes, record.Address.Addr())
+			for _, record := range network.Resolve(g.Clients[resolver.first].Pods[side], d.Request.Host, d.Request.Port).Records {
+				addresses = append(addresses, record.Address.Addr())
 			}
 		}
 	}
-	return classes
+	return addresses
 }
 
 func (g *grouper) fallbacksFor(d *Destination) (*portFallbacks, error) {
@@ -160,7 +168,9 @@ func (g *grouper) fallbacksFor(d *Destination) (*portFallbacks, error) {
 	if known := g.fallbacks[port]; known != nil {
 		return known, nil
 	}
-	fallbacks := &portFallbacks{byProfile: map[int][]*block{}, byIndexed: map[int][]*block{}, byNamespace: map[string][]*block{}}
+	fallbacks := &portFallbacks{
+		byProfile: map[int][]*block{}, byIndexed: map[int][]*block{}, byReference: map[int][]*block{}, byNamespace: map[string][]*block{},
+	}
 	unknown := newDestination(port.scheme, "*", port.port, nil)
 	positions := map[[2]uint64]int{}
 	for id, c := range g.classes {
@@ -197,6 +207,8 @@ func (g *grouper) indexBlocks(fallbacks *portFallbacks) {
 			fallbacks.byProfile[key.profile] = append(fallbacks.byProfile[key.profile], b)
 			indexed := c.indexed[g.coarseSide()]
 			fallbacks.byIndexed[indexed] = append(fallbacks.byIndexed[indexed], b)
+			reference := c.reference[g.coarseSide()]
+			fallbacks.byReference[reference] = append(fallbacks.byReference[reference], b)
 			for _, namespace := range slices.Compact(key.namespaces[:]) {
 				fallbacks.byNamespace[namespace] = append(fallbacks.byNamespace[namespace], b)
 			}
