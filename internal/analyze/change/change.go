@@ -61,6 +61,7 @@ type Options struct {
 	Progress func(stage string, done, total int)
 
 	search causeSearch
+	check  *Check // can be nil
 }
 
 func (o *Options) progress(stage string, done, total int) {
@@ -78,6 +79,13 @@ func compareAudits(base, head Side) *result.Diff {
 // Diff compares the proxy configurations and the request outcomes of two revisions.
 // The changes of each Sidecar are folded into one, so read them with package xdslist.
 func Diff(ctx context.Context, base, head Side, o Options) (*result.Diff, error) {
+	d, _, err := DiffForCheck(ctx, base, head, nil, o)
+	return d, err
+}
+
+// DiffForCheck is like Diff. It also reports whether the check can find other problems once all pods are ready.
+func DiffForCheck(ctx context.Context, base, head Side, check *Check, o Options) (_ *result.Diff, dependsOnReadiness bool, _ error) {
+	o.check = check
 	compared := background.Start(func() *result.Diff { return compareAudits(base, head) })
 	if saved := slices.IndexFunc([]Side{base, head}, func(s Side) bool { return s.Mesh == nil }); saved >= 0 {
 		d := compared()
@@ -85,22 +93,22 @@ func Diff(ctx context.Context, base, head Side, o Options) (*result.Diff, error)
 			d.NotJudged = []Side{base, head}[saved].Label + " is a saved report; use a snapshot instead"
 		}
 		d.SummarizeImpact(d.NotJudged == "")
-		return d, nil
+		return d, false, nil
 	}
 	o.search = defaultSearch(head.Mesh)
 	a, err := analyze(ctx, base, head, compared, o)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	if err := a.findOrder(ctx); err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	d := a.diff()
 	before, after := a.dependencies[reach.Base], a.dependencies[reach.Head]
 	addKnownClients(d, before, after)
 	unreachable, err := a.findUnreachable(ctx, before, after)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	if len(d.Calls)+len(unreachable) > 0 {
 		d.PodsByClient = podsByClient(a.networks[reach.Head])
@@ -117,7 +125,7 @@ func Diff(ctx context.Context, base, head Side, o Options) (*result.Diff, error)
 	a.addRejections(d, base, head)
 	hideSecretNumbers(d, base.Mesh, reach.Base)
 	hideSecretNumbers(d, head.Mesh, reach.Head)
-	return d, err
+	return d, a.dependsOnReadiness || a.comparison == nil, err
 }
 
 // Analysis holds the findings of one comparison, with the requests needed to reproduce them.
@@ -142,6 +150,8 @@ type Analysis struct {
 	// lastingProblems are the start-up problems that both meshes have; see skipLastingStartupProblems.
 	lastingProblems  map[dataplane.StartupKey]bool
 	ignoredBalancers dataplane.Balancers
+
+	dependsOnReadiness bool // see DiffForCheck
 }
 
 // Analyze adds request outcomes to the comparison of two audits. It tests no cause, so a request with several
@@ -195,7 +205,7 @@ func (a *Analysis) run(ctx context.Context, base, head Side, addContentChanges f
 	if err := a.addRestarts(ctx, base.Mesh.Snapshot, head.Mesh.Snapshot); err != nil {
 		return err
 	}
-	if err := a.addEmptyBackends(ctx); err != nil {
+	if err := a.tryWithEndpoints(ctx); err != nil {
 		return err
 	}
 	setCalls(d, a.findings)

@@ -3,6 +3,7 @@ package change
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -15,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 )
 
 // The conditions under which a Service without endpoints gets some.
@@ -24,21 +26,46 @@ const (
 	onceRestored = "once it has the endpoints that the change removes"
 )
 
-// addEmptyBackends adds the failures that appear only when the Services without endpoints have some.
-func (a *Analysis) addEmptyBackends(ctx context.Context) error {
+// tryWithEndpoints compares the meshes again as if every Service had its endpoints: unready pods are ready, idle workloads run,
+// and selectors match. It reuses the predictions, and skips the Services whose requests cannot reach such endpoints.
+func (a *Analysis) tryWithEndpoints(ctx context.Context) error {
 	conditions := map[string]string{} // by host
 	idle := a.idleBackends(conditions)
 	repaired := a.repairedServices(conditions)
-	if len(conditions) == 0 {
+	ready, hasUnready := a.readySnapshots()
+	unready := newBackends()
+	if hasUnready {
+		unready = a.findUnreadyBackends(ready)
+	}
+	checksReadiness := hasUnready && !a.dependsOnReadiness
+	unready.all = unready.all && checksReadiness
+	if len(conditions) == 0 && !checksReadiness || a.routesAvoid(unready, maps.Keys(conditions)) {
 		return nil
 	}
 	trial := *a
+	trial.edited = edits.List{} // the audits lack the new endpoints
 	for side, network := range a.networks {
-		trial.networks[side] = a.newNetwork(mesh.New(withEndpoints(network, idle, repaired[side])), nil)
+		snap := ready[side]
+		if len(conditions) > 0 {
+			snap = withEndpoints(network, snap, idle, repaired[side])
+		}
+		trial.networks[side] = a.newNetwork(mesh.New(snap), nil)
+		trial.networks[side].ReuseConfig(network)
 	}
-	findings, _, err := trial.compare(ctx, trial.networks[reach.Head], withCauses, "checking Services without endpoints", reach.Options{
-		Only: func(d *reach.Destination) bool { return d.Service == "" || conditions[d.Request.Host] != "" },
+	findings, gaps, err := trial.compare(ctx, trial.networks[reach.Head], withCauses, "checking Services without endpoints", reach.Options{
+		Only: func(d *reach.Destination) bool { return unready.mayServe(d) || conditions[d.Request.Host] != "" },
 	})
+	if err == nil && checksReadiness {
+		a.dependsOnReadiness, err = a.differsOnceReady(ctx, &trial, unready, findings, gaps)
+	}
+	if len(conditions) > 0 {
+		a.addHiddenFailures(findings, conditions)
+	}
+	return err
+}
+
+// addHiddenFailures adds the failures that appear only when the Services without endpoints have some.
+func (a *Analysis) addHiddenFailures(findings []*finding, conditions map[string]string) {
 	known := map[subject]bool{}
 	for _, f := range a.findings {
 		known[f.destination()] = known[f.destination()] || f.Fate == broken
@@ -61,7 +88,6 @@ func (a *Analysis) addEmptyBackends(ctx context.Context) error {
 		}
 	}
 	slices.SortStableFunc(a.findings, func(x, y *finding) int { return slices.Compare(x.rank[:], y.rank[:]) })
-	return err
 }
 
 // recordSecondFault marks the failures that hide another one.
@@ -113,7 +139,7 @@ func isIdle(w *snapshot.Workload) bool {
 
 // withEndpoints returns a mesh with the given Services, in which each of the workloads has a pod.
 // The meshes must not share new addresses, because one that is free in the base can be in use in the head.
-func withEndpoints(n *dataplane.Network, workloads []snapshot.Key, services []load.Object) *snapshot.Snapshot {
+func withEndpoints(n *dataplane.Network, snap *snapshot.Snapshot, workloads []snapshot.Key, services []load.Object) *snapshot.Snapshot {
 	files, options := &load.Result{Objects: services}, overlay.Options{Overrides: n.Mesh.Snapshot.Overrides}
 	for _, key := range workloads {
 		w := n.Mesh.Snapshot.FindWorkload(key)
@@ -135,5 +161,5 @@ func withEndpoints(n *dataplane.Network, workloads []snapshot.Key, services []lo
 			options.Inject.Namespaces = append(options.Inject.Namespaces, w.Namespace)
 		}
 	}
-	return overlay.Apply(n.Mesh.Snapshot, files, options)
+	return overlay.Apply(snap, files, options)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 	shortcuts "github.com/mesh-audit/mesh-audit/internal/shared/edits"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
@@ -25,6 +26,10 @@ func completeDiff(t *testing.T, base, head *snapshot.Snapshot, noShortcuts bool)
 	}
 	shortcuts.NoShortcuts = noShortcuts
 	defer func() { shortcuts.NoShortcuts = false }()
+	defer func(usual int) { xdslist.SegmentLength = usual }(xdslist.SegmentLength)
+	if noShortcuts {
+		xdslist.SegmentLength = 1 << 20
+	}
 	before, err := audit.Compute(base, audit.Options{
 		Details: true, Messages: true, Watch: lint.Watched, BriefReasons: true, SharedRoutes: !noShortcuts,
 	})
@@ -89,6 +94,19 @@ func TestShortcutsChangeNoReport(t *testing.T) {
 	sides = meshtest.Load(t, mesh+route("more1"), mesh+"\n\n"+route("missing"), route("missing")+mesh, mesh+route("more1")+sidecars)
 	for edit, head := range sides[1:] {
 		checkShortcuts(t, fmt.Sprint("a large namespace, edit ", edit), sides[0], head)
+	}
+}
+
+func TestShortcutsChangeNoReportOfTeams(t *testing.T) {
+	meshtest.ShareShortLists(t)
+	sidecar := meshtest.Object("Sidecar", "istio-system/default", "egress: [{hosts: [./*, red/*]}]")
+	strict := meshtest.Object("PeerAuthentication", "istio-system/default", "mtls: {mode: STRICT}")
+	for seed := range meshtest.Seeds(3, 24) {
+		meshes := meshtest.Teams(seed, 4)
+		sides := meshtest.Load(t, append(meshes, meshes[0]+sidecar, meshes[0]+strict)...)
+		for edit, head := range sides[1:] {
+			checkShortcuts(t, fmt.Sprintf("seed %d, edit %d", seed, edit), sides[0], head)
+		}
 	}
 }
 

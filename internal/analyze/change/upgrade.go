@@ -93,6 +93,7 @@ func (a *Analysis) addRestarts(ctx context.Context, base, head *snapshot.Snapsho
 // addPhase adds the findings that another state of the head mesh has in addition.
 func (a *Analysis) addPhase(ctx context.Context, network *dataplane.Network, name string, options reach.Options) error {
 	network.Analyzer = a.networks[reach.Head].Analyzer
+	a.dependsOnReadiness = true // tryWithEndpoints does not repeat the phases
 	findings, gaps, err := a.compare(ctx, network, withCauses, "tracing requests "+name, options)
 	for _, g := range gaps {
 		if d := a.diff(); !slices.ContainsFunc(d.Gaps, func(k result.Gap) bool { return k.Object == g.Object && k.Text == g.Text }) {

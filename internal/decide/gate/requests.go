@@ -20,3 +20,10 @@ func Blocks(conditions []Condition) func(*result.CallChange) bool {
 func Access(r *result.AccessReport) result.GateResult {
 	return Test(&result.TestReport{Diagnostics: r.Diagnostics, Gaps: r.Gaps})
 }
+
+// NeedsOnlyRequests reports whether no condition reads the proxy configuration, the lint findings or the rollout order.
+func NeedsOnlyRequests(conditions []Condition) bool {
+	return !NeedsVerifiedOrder(conditions) && !slices.ContainsFunc(conditions, func(c Condition) bool {
+		return c.text == "any" || c.subject != requests && c.text != "never"
+	})
+}

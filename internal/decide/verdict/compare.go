@@ -15,21 +15,26 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/shared/background"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // compare keeps a temporary outage from deciding the verdict. Unless that matters, it returns the comparison of the meshes
 // as they are, whose sizes equal istiod's.
 func (o Options) compare(ctx context.Context, base, head *input.Mesh) (*result.Diff, error) {
-	current, err := o.compareAsIs(ctx, base, head)
+	current, dependsOnReadiness, err := o.compareAsIs(ctx, base, head)
 	if err != nil || base.Snapshot == nil || head.Snapshot == nil {
 		return current, err
+	}
+	if !dependsOnReadiness && o.isSettled(current) && !edits.NoShortcuts {
+		return current, nil
 	}
 	readyBase, readyHead := *base, *head
 	readyBase.Snapshot, readyHead.Snapshot = overlay.AssumeReady(base.Snapshot, head.Snapshot)
 	if readyBase.Snapshot == base.Snapshot {
 		return current, nil
 	}
-	recovered, err := o.compareAsIs(ctx, &readyBase, &readyHead)
+	recovered, _, err := o.compareAsIs(ctx, &readyBase, &readyHead)
 	if err != nil {
 		return nil, err
 	}
@@ -39,19 +44,38 @@ func (o Options) compare(ctx context.Context, base, head *input.Mesh) (*result.D
 	return current, nil
 }
 
+// isSettled is false if the outage itself can be the reason for a result, as it can for a gap, a lint finding or an unreachable route.
+func (o Options) isSettled(d *result.Diff) bool {
+	outcome := o.resultOf(*d)
+	if len(o.Conditions) == 0 { // any difference decides
+		return outcome != result.GateIncomplete && (d.Summary.Changed > 0 || len(d.Inputs) == 0)
+	}
+	return outcome == result.GatePassed || outcome == result.GateFailed && gate.FailingRequests(d.Unaccepted()) > 0
+}
+
+func (o Options) check() *change.Check {
+	blocks := gate.Blocks(o.Conditions)
+	return &change.Check{
+		Blocks: func(c *result.CallChange) bool {
+			return effect.IsLost(c) || c.Fate == result.CallUnjudged || len(o.Conditions) > 0 && blocks(c)
+		},
+		OnlyRequests: gate.NeedsOnlyRequests(o.Conditions),
+	}
+}
+
 func (o Options) resultOf(d result.Diff) result.GateResult {
 	gate.Diff(&d, o.Conditions)
 	return d.Result
 }
 
 // compareAsIs collects the facts about the selected proxies of two meshes, and marks those that are accepted.
-func (o Options) compareAsIs(ctx context.Context, base, head *input.Mesh) (*result.Diff, error) {
+func (o Options) compareAsIs(ctx context.Context, base, head *input.Mesh) (_ *result.Diff, dependsOnReadiness bool, _ error) {
 	before, after, err := o.predict(base, head)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	if o.Filter != "" && len(before.Audit.Proxies)+len(after.Audit.Proxies) == 0 {
-		return nil, fmt.Errorf("%w in %s or %s matches %s", ErrNoProxy, base.Label, head.Label, o.Filter)
+		return nil, false, fmt.Errorf("%w in %s or %s matches %s", ErrNoProxy, base.Label, head.Label, o.Filter)
 	}
 	seen := o.Sides.Traffic
 	if seen != nil && before.Mesh != nil && after.Mesh != nil {
@@ -61,12 +85,12 @@ func (o Options) compareAsIs(ctx context.Context, base, head *input.Mesh) (*resu
 	options := change.Options{Select: o.Select, Traffic: seen, Validator: o.Validator, Progress: o.showStage}
 	options.HidesPotentialFailures = o.ShortReport && gate.CanFail(o.Conditions)
 	options.Explain = func(calls []result.CallChange) []result.Gap { return explain.Failures(after.Mesh, after.Audit, calls) }
-	d, err := change.Diff(ctx, before.Side, after.Side, options)
+	d, dependsOnReadiness, err := change.DiffForCheck(ctx, before.Side, after.Side, o.check(), options)
 	if err == nil && gate.NeedsVerifiedOrder(o.Conditions) {
 		err = change.VerifyOrder(ctx, before.Side, after.Side, d, options)
 	}
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	linted := *d // lint supplies nothing but its findings
 	o.Progressf("running lint rules")
@@ -77,7 +101,7 @@ func (o Options) compareAsIs(ctx context.Context, base, head *input.Mesh) (*resu
 	d.Filter = o.Filter
 	d.Findings = linted.Findings
 	o.applyAccepted(d, head)
-	return d, nil
+	return d, dependsOnReadiness, nil
 }
 
 func (o Options) applyAccepted(d *result.Diff, head *input.Mesh) (unused []result.Warning) {

@@ -1,0 +1,162 @@
+package change
+
+import (
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/hostname"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
+)
+
+// backends describes the requests that can reach some pods, once those are endpoints.
+type backends struct {
+	namespaces map[string]bool // of the pods, and the root namespace
+	hosts      map[string]bool // of the pods' services, and of the aliases and routes that lead to those
+	all        bool            // any request can depend on such a pod, or come from it
+	skipped    map[string]bool // the hosts that mayServe has ruled out
+}
+
+func newBackends() *backends {
+	return &backends{namespaces: map[string]bool{}, hosts: map[string]bool{}, skipped: map[string]bool{}}
+}
+
+// mayServe rules out only Kubernetes Services, because gateways and external hosts can lead anywhere.
+func (b *backends) mayServe(d *reach.Destination) bool {
+	may := b.all || d.Service == "" || b.hosts[dependency.ServiceHost(d.Request.Host)]
+	if !may {
+		b.skipped[d.Request.Host] = true
+	}
+	return may
+}
+
+func (b *backends) addPod(n *dataplane.Network, pod *snapshot.Pod) {
+	replica := connectedReplica(n, pod)
+	b.all = b.all || replica == nil || replica.IsGateway() || replica.IsWaypoint()
+	b.namespaces[pod.Namespace] = true
+	for _, svc := range n.Services() {
+		if svc.Namespace == pod.Namespace && (len(svc.Spec.Selector) == 0 || snapshot.Selects(svc.Spec.Selector, pod.Labels)) {
+			b.hosts[n.Host(svc)] = true
+		}
+	}
+	for _, view := range n.Mesh.Views {
+		b.namespaces[view.RootNamespace] = true
+		mayBeZtunnel := slices.ContainsFunc(view.Ztunnels, func(p *mesh.Proxy) bool { return p.Namespace == pod.Namespace })
+		b.all = b.all || mayBeZtunnel || pod.Namespace == view.Namespace
+		for _, svc := range view.Services {
+			if svc.Namespace == pod.Namespace && svc.Entry != nil && svc.Entry.Spec.GetWorkloadSelector() != nil {
+				b.hosts[svc.Host] = true
+			}
+		}
+	}
+}
+
+// connectedReplica returns a pod of the network that sends the same requests as an unready one, or nil.
+func connectedReplica(n *dataplane.Network, pod *snapshot.Pod) *dataplane.Pod {
+	for _, other := range n.Pods() {
+		isAlike := other.Name == pod.Name || pod.Owner.Name != "" && other.Owner == pod.Owner && maps.Equal(other.Labels, pod.Labels)
+		if isAlike && other.Namespace == pod.Namespace && other.Cluster == pod.Cluster && isConnected(other.Pod) && !other.Idle &&
+			other.HasProxy() == (pod.Proxy != nil) {
+			return other
+		}
+	}
+	return nil
+}
+
+// addDependents adds the requests that depend on the known hosts in either mesh.
+func (a *Analysis) addDependents(b *backends) {
+	for side, network := range a.networks {
+		for _, view := range network.Mesh.Views {
+			b.addEntryPoints(a.dependencies[side].Hosts(view))
+		}
+		b.all = b.all || b.servesCallouts(network)
+	}
+}
+
+// addEntryPoints adds the hosts whose requests can be sent on to the known ones.
+func (b *backends) addEntryPoints(index *dependency.Hosts) {
+	seen := map[string]bool{}
+	var add func(host string)
+	add = func(host string) {
+		if seen[host] {
+			return
+		}
+		seen[host], b.hosts[host] = true, true
+		for _, svc := range index.View.ServicesByHost(host) {
+			for _, alias := range svc.Aliases {
+				add(alias.Host)
+			}
+		}
+		for _, vs := range index.RoutesTo[host] {
+			for _, routed := range vs.Spec.GetHosts() {
+				b.all = b.all || routed == "*" || hostname.IsWildcard(routed) && slices.ContainsFunc(index.View.Services,
+					func(svc *mesh.Service) bool { return svc.Kubernetes && hostname.Within(svc.Host, routed) })
+				add(strings.ToLower(routed))
+			}
+		}
+	}
+	for host := range maps.Clone(b.hosts) {
+		add(host)
+	}
+	for _, svc := range index.View.Services { // a ServiceEntry can name a Service as its endpoint
+		namesService := func(e mesh.Endpoint) bool { return strings.Contains(e.Address, ".svc") }
+		if !svc.Kubernetes && slices.ContainsFunc(index.View.Endpoints.Of(svc.Host, svc.Namespace), namesService) {
+			add(svc.Host)
+		}
+	}
+}
+
+// servesCallouts reports whether a proxy calls one of the hosts while it handles requests for others.
+func (b *backends) servesCallouts(n *dataplane.Network) bool {
+	isServed := func(c *dataplane.Callout) bool {
+		return c.Effect != dataplane.TelemetryLost && (c.Host == "" || b.hosts[c.Host])
+	}
+	return slices.ContainsFunc(n.Pods(), func(pod *dataplane.Pod) bool {
+		return pod.HasProxy() && slices.ContainsFunc(n.Callouts().Of(pod.Proxy()), isServed)
+	})
+}
+
+// areNamedBy reports whether a change of proxy configuration is for one of the hosts, or leads to one.
+func (b *backends) areNamedBy(c *result.Change) bool {
+	return b.hosts[c.Service] || hasTarget(c, func(to string) bool { return b.hosts[to[strings.LastIndexByte(to, '|')+1:]] })
+}
+
+func hasTarget(c *result.Change, matches func(to string) bool) bool {
+	return slices.ContainsFunc(slices.Concat(c.Before, c.After), func(part result.Part) bool { return slices.ContainsFunc(part.To, matches) })
+}
+
+// routesAvoid reports whether the change only edits routes within virtual hosts from which no request can reach the
+// unready pods or some other hosts. That saves a tenth of the CPU time of a one-route diff with 3,000 services.
+func (a *Analysis) routesAvoid(unready *backends, hosts iter.Seq[string]) bool {
+	if unready.all || !a.edited.Complete || !a.edited.Kept.Has(edits.ByRoute) {
+		return false
+	}
+	b := newBackends()
+	maps.Copy(b.hosts, unready.hosts)
+	for host := range hosts {
+		b.hosts[host] = true
+	}
+	for _, pod := range a.networks[reach.Head].Pods() {
+		if pod.IsGateway() || pod.IsWaypoint() { // it can forward a request to any host
+			for _, target := range pod.Proxy().Targets {
+				b.hosts[target.Service.Host] = true
+			}
+		}
+	}
+	a.addDependents(b)
+	leadsAnywhere := func(to string) bool {
+		services := a.networks[reach.Head].Mesh.Views[0].ServicesByHost(to[strings.LastIndexByte(to, '|')+1:])
+		return len(services) != 1 || !services[0].Kubernetes || services[0].Headless()
+	}
+	return !b.all && a.selected == nil && !slices.ContainsFunc(a.diff().Changes, func(c result.Change) bool {
+		keepsDomains := c.Type == "rds" && len(c.Before) == 1 && len(c.After) == 1 && slices.Equal(c.Before[0].Domains, c.After[0].Domains)
+		return !keepsDomains || b.areNamedBy(&c) || hasTarget(&c, leadsAnywhere)
+	})
+}

@@ -1,0 +1,110 @@
+package change
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/overlay"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
+)
+
+// Check describes what decides the result of a comparison.
+type Check struct {
+	// Blocks reports whether a changed request can keep the check from passing.
+	Blocks func(*result.CallChange) bool
+	// OnlyRequests is false if proxy configuration, lint findings or the rollout order also matter.
+	OnlyRequests bool
+}
+
+// readySnapshots returns both meshes after their unready pods have become ready, if that can matter to a check.
+func (a *Analysis) readySnapshots() (ready [2]*snapshot.Snapshot, hasUnready bool) {
+	base, head := a.networks[reach.Base].Mesh.Snapshot, a.networks[reach.Head].Mesh.Snapshot
+	current := [2]*snapshot.Snapshot{base, head}
+	if a.options.check == nil || a.dependsOnReadiness || !a.comparison.Searched() {
+		return current, false
+	}
+	ready[reach.Base], ready[reach.Head] = overlay.AssumeReady(base, head)
+	return ready, ready != current
+}
+
+// findUnreadyBackends sets dependsOnReadiness if tracing requests cannot show all that the pods change.
+func (a *Analysis) findUnreadyBackends(ready [2]*snapshot.Snapshot) *backends {
+	b := newBackends()
+	hasNewProxy := false
+	for side, network := range a.networks {
+		for _, pod := range unreadyPods(network.Mesh.Snapshot, ready[side]) {
+			b.addPod(network, pod)
+			hasNewProxy = hasNewProxy || pod.Proxy != nil && !isConnected(pod)
+		}
+	}
+	a.addDependents(b)
+	a.dependsOnReadiness = hasNewProxy && !a.options.check.OnlyRequests || a.editsConcern(b)
+	return b
+}
+
+// unreadyPods returns the pods of a mesh that overlay.AssumeReady has changed.
+func unreadyPods(current, ready *snapshot.Snapshot) (pods []*snapshot.Pod) {
+	for name, cluster := range current.Clusters() {
+		for i := range cluster.Pods {
+			pod := &cluster.Pods[i]
+			if pod.Ready && !pod.Terminating {
+				continue
+			}
+			if recovered := snapshot.Find(ready.In(name).Pods, pod.Key()); recovered != nil && recovered.Ready && !recovered.Terminating {
+				pods = append(pods, pod)
+			}
+		}
+	}
+	return pods
+}
+
+func isConnected(pod *snapshot.Pod) bool { return len(pod.IPs) > 0 && !pod.Terminating }
+
+// editsConcern reports whether the change edits the unready pods' own namespace or hosts, or the whole mesh.
+// Many checks other than tracing read such edits. A Sidecar matters only through the requests of its clients.
+func (a *Analysis) editsConcern(b *backends) bool {
+	isTraced := map[string]bool{} // by input
+	for _, in := range a.edits() {
+		ref := in.Ref()
+		isTraced[in.ID] = ref.Kind == "Sidecar" && a.options.check.OnlyRequests
+		isNear := b.namespaces[ref.Namespace] || ref.Namespace == ""
+		if isSetting(&in) || isNear && !isTraced[in.ID] && edits.KeptBy[ref.Kind] != edits.ByRoute {
+			return true
+		}
+	}
+	for i := range a.diff().Changes {
+		c := &a.diff().Changes[i]
+		needsMore := len(c.Inputs) == 0 || slices.ContainsFunc(c.Inputs, func(id string) bool { return !isTraced[id] })
+		if needsMore && (c.Folded != nil || b.areNamedBy(c)) {
+			return true
+		}
+	}
+	return false
+}
+
+// differsOnceReady reports whether a trial has other findings or gaps that can decide the check.
+func (a *Analysis) differsOnceReady(
+	ctx context.Context, trial *Analysis, b *backends, findings []*finding, gaps []result.Gap,
+) (bool, error) {
+	deciding := func(all []*finding) map[findingKey][2]int {
+		sizes := map[findingKey][2]int{}
+		for _, f := range all {
+			if !b.skipped[f.key.host] && a.options.check.Blocks(&f.CallChange) {
+				sizes[f.key] = [2]int{f.Alike, f.Callers + f.IdleCallers}
+			}
+		}
+		return sizes
+	}
+	if !maps.Equal(deciding(a.findings), deciding(findings)) || slices.ContainsFunc(gaps, func(g result.Gap) bool { return g.Blocking() }) {
+		return true, nil
+	}
+	if !a.options.check.Blocks(&result.CallChange{Fate: result.CallUnreachable, Declaration: &result.Declaration{}}) {
+		return false, nil
+	}
+	unreachable, err := trial.findUnreachable(ctx, a.dependencies[reach.Base], a.dependencies[reach.Head])
+	return len(unreachable) > 0, err
+}

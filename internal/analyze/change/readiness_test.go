@@ -1,0 +1,94 @@
+package change_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/overlay"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+)
+
+// lostRequests returns the requests that a change breaks, and whether they can be others once all pods are ready.
+func lostRequests(t *testing.T, base, head *snapshot.Snapshot) (lost []string, dependsOnReadiness bool) {
+	t.Helper()
+	before, err := audit.Compute(base, audit.Options{Details: true, Messages: true, BriefReasons: true, SharedRoutes: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	after, err := before.Change(head, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	check := &change.Check{Blocks: effect.IsLost, OnlyRequests: true}
+	d, depends, err := change.DiffForCheck(t.Context(), change.SideOf(before, ""), change.SideOf(after, ""), check, change.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range d.Calls {
+		if c := &d.Calls[i]; effect.IsLost(c) {
+			lost = append(lost, fmt.Sprintln(c.Call.Host, c.Call.Port, c.Alike))
+		}
+	}
+	slices.Sort(lost)
+	return lost, depends
+}
+
+func TestOnlyChangesThatReachAnUnreadyPodDependOnIt(t *testing.T) {
+	service := func(name, app string) string {
+		return meshtest.Object("Service", name, "selector: {app: "+app+"}", "ports: [{name: http, port: 80}]")
+	}
+	route := func(name, to string) string {
+		return meshtest.Object("VirtualService", "a/"+name, "hosts: ["+name+"]", "http: [{route: [{destination: {host: "+to+"}}]}]")
+	}
+	sidecar := func(hosts string) string {
+		return meshtest.Object("Sidecar", "a/default", "outboundTrafficPolicy: {mode: REGISTRY_ONLY}", "egress: [{hosts: ["+hosts+"]}]")
+	}
+	base := meshtest.Namespaces("a", "b") + meshtest.Workload{Name: "a/web"}.String() + service("a/web", "web") +
+		meshtest.UnreadyPod("b/down", "192.0.2.7") + service("b/down", "down")
+	for name, test := range map[string]struct {
+		before, after string
+		depends       bool
+	}{
+		"harmless route elsewhere": {after: route("web", "web")},
+		"broken route elsewhere":   {after: route("web", "missing")},
+		"route to the pod":         {after: route("web", "down.b.svc.cluster.local"), depends: true},
+		"route away from the pod":  {before: route("web", "down.b.svc.cluster.local"), after: route("web", "missing"), depends: true},
+		"Sidecar that keeps it":    {before: sidecar("'*/*'"), after: sidecar("a/*, b/*")},
+		"Sidecar that drops it":    {before: sidecar("'*/*'"), after: sidecar("a/*"), depends: true},
+		"policy for the pod":       {after: meshtest.Object("AuthorizationPolicy", "b/deny"), depends: true},
+	} {
+		sides := meshtest.Load(t, base+test.before, base+test.after)
+		if _, depends := lostRequests(t, sides[0], sides[1]); depends != test.depends {
+			t.Errorf("%s: dependsOnReadiness is %t", name, depends)
+		}
+	}
+}
+
+func TestReadinessHidesNoFailure(t *testing.T) {
+	meshtest.ShareShortLists(t)
+	sidecar := meshtest.Object("Sidecar", "red/default", "outboundTrafficPolicy: {mode: REGISTRY_ONLY}", "egress: [{hosts: [./*]}]")
+	independent := 0
+	for seed := range meshtest.Seeds(3, 30) {
+		meshes := meshtest.Teams(seed, 4)
+		sides := meshtest.Load(t, append(meshes, meshes[0]+sidecar)...)
+		for edit, head := range sides[1:] {
+			got, depends := lostRequests(t, sides[0], head)
+			if depends {
+				continue
+			}
+			independent++
+			readyBase, readyHead := overlay.AssumeReady(sides[0], head)
+			if want, _ := lostRequests(t, readyBase, readyHead); !slices.Equal(got, want) {
+				t.Errorf("seed %d, edit %d: got the failures %q, but %q once all pods are ready", seed, edit, got, want)
+			}
+		}
+	}
+	if independent == 0 {
+		t.Error("every change depends on the unready pod")
+	}
+}
