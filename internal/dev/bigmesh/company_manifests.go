@@ -11,8 +11,10 @@ import (
 // Company is a mesh without Sidecars in which teams differ in size, and have their own routes and policies.
 type Company struct {
 	Manifests string
-	Traffic   string // every call, as CSV
-	Route     string // a harmless edit of one VirtualService
+	// Habits adds what makes namespaces differ, and Services without endpoints. Control adds one ordinary Service to each team instead.
+	Habits, Control string
+	Traffic         string // every call, as CSV
+	Route           string // a harmless edit of one VirtualService
 }
 
 // NewCompany generates a mesh of at least 30 services. The same seed generates the same mesh.
@@ -30,7 +32,10 @@ func NewCompany(services int, seed uint64) Company {
 		w.service(app)
 		w.policies(app)
 	}
-	return Company{Manifests: w.manifests.String(), Traffic: w.traffic.String(), Route: w.edit}
+	teams := slices.Sorted(maps.Keys(byNamespace(w.services)))
+	return Company{
+		Manifests: w.manifests.String(), Habits: habits(teams), Control: control(teams), Traffic: w.traffic.String(), Route: w.edit,
+	}
 }
 
 type companyWriter struct {
@@ -46,6 +51,8 @@ func manifest(kind string, app *application, spec string) string {
 		version = "v1"
 	case "Deployment", "StatefulSet":
 		version = "apps/v1"
+	case "HTTPRoute":
+		version = "gateway.networking.k8s.io/v1"
 	case "NetworkPolicy":
 		version = "networking.k8s.io/v1"
 	case "PeerAuthentication", "AuthorizationPolicy":

@@ -41,13 +41,14 @@ func BenchmarkCompany(b *testing.B) {
 		if err != nil {
 			b.Fatalf("BIGMESH_SERVICES: %v", err)
 		}
-		b.Run(size, func(b *testing.B) { w.scopeCompany(b, services) })
+		company := bigmesh.NewCompany(services, 1)
+		b.Run(size+"/habits", func(b *testing.B) { w.scopeCompany(b, company, company.Habits) })
+		b.Run(size+"/control", func(b *testing.B) { w.scopeCompany(b, company, company.Control) })
 	}
 }
 
-func (w *workspace) scopeCompany(b *testing.B, services int) {
-	company := bigmesh.NewCompany(services, 1)
-	w.write(b, "mesh.yaml", company.Manifests)
+func (w *workspace) scopeCompany(b *testing.B, company bigmesh.Company, additions string) {
+	w.write(b, "mesh.yaml", company.Manifests+additions)
 	w.write(b, "traffic.csv", company.Traffic)
 	w.write(b, "route.yaml", company.Route)
 	reference := cmp.Or(os.Getenv("BIGMESH_REFERENCE"), w.plugin)
