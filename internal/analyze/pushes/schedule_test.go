@@ -21,6 +21,7 @@ func reconnecting(workload string, pods int, age, spread, length time.Duration) 
 		for at := random.Float64() * float64(spread); at < float64(length); at += (0.9 + 0.2*random.Float64()) * float64(age) {
 			stamp := start.Add(time.Duration(at)).Format(time.RFC3339Nano)
 			fmt.Fprintf(&text, "%s\tinfo\tdelta\tADS: \"10.0.0.1:4000\" %s-7 terminated\n", stamp, node)
+			stamp = start.Add(time.Duration(at) + time.Millisecond).Format(time.RFC3339Nano)
 			fmt.Fprintf(&text, "%s\tinfo\tdelta\tCDS: PUSH request for node:%s resources:1 size:10.0kB\n", stamp, node)
 		}
 	}
@@ -35,6 +36,8 @@ func TestScheduledReconnections(t *testing.T) {
 	healthy := func(age, length time.Duration) string {
 		return reconnecting("cart", 40, age, age, length) + reconnecting("web", 9, age, age, length)
 	}
+	const job = "2026-03-01T00:00:00.1Z\tinfo\tdelta\tCDS: PUSH request for node:report-1.batch resources:1 size:10.0kB\n" +
+		"2026-03-01T00:00:00.6Z\tinfo\tdelta\tADS: \"10.0.0.1:4000\" report-1.batch-7 terminated\n"
 	usual := healthy(30*minute, 180*minute)
 	for name, test := range map[string]struct {
 		log  string
@@ -45,6 +48,7 @@ func TestScheduledReconnections(t *testing.T) {
 		"shorter age": {healthy(10*minute, 60*minute), []string{scheduled}},
 		"loop":        {usual + reconnecting("mail", 1, minute/6, 0, 180*minute), []string{"Reconnections of pod mail/mail-0", scheduled}},
 		"back-off":    {usual + reconnecting("mail", 4, 5*minute, minute, 180*minute), []string{scheduled, "Reconnections of mail/mail"}},
+		"short Job":   {job, []string{"Connections from new pods of batch/report"}},
 		"storm":       {reconnecting("cart", 40, 30*minute, minute/10, minute), []string{"Reconnections of cart/cart"}},
 	} {
 		log := &pushlog.Log{}

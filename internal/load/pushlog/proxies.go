@@ -14,13 +14,13 @@ type Proxy struct {
 	// Connections has the Unix time of each connection, in seconds and in ascending order.
 	Connections []int64
 
-	// firstActivity is the first push to the proxy, or the first end of a connection.
-	firstActivity time.Time
+	firstPush, firstConnection time.Time
+	endedEarlier               bool // a connection ended before firstConnection
 }
 
 // Reconnects reports whether the proxy had a connection before one that the log shows.
 func (p *Proxy) Reconnects() bool {
-	return len(p.Connections) > 1 || len(p.Connections) == 1 && !p.firstActivity.IsZero() && p.firstActivity.Unix() < p.Connections[0]
+	return len(p.Connections) > 1 || p.endedEarlier || !p.firstPush.IsZero() && p.firstPush.Unix() < p.firstConnection.Unix()
 }
 
 var (
@@ -52,9 +52,8 @@ func (l *Log) addTermination(node []byte, at time.Time) {
 func (l *Log) settleProxies() {
 	for node, proxy := range l.Proxies {
 		slices.Sort(proxy.Connections)
-		if at := l.terminations[node]; !at.IsZero() {
-			keepEarliest(&proxy.firstActivity, at.Add(-time.Second)) // a proxy can reconnect within the same second
-		}
+		end := l.terminations[node]
+		proxy.endedEarlier = !end.IsZero() && end.Before(proxy.firstConnection)
 	}
 }
 

@@ -2,6 +2,7 @@ package pushlog
 
 import (
 	"bytes"
+	"cmp"
 	"strings"
 	"time"
 )
@@ -64,7 +65,7 @@ func (r *reader) parse(p *pod, line []byte) bool {
 		if bytes.HasPrefix(after, []byte(" request")) { // other responses directly follow a push
 			p.idle.include(r.timeOf(line))
 		}
-		return p.isRepeat || r.addResponse(p, before, after, r.secondOf(line))
+		return p.isRepeat || r.addResponse(p, line, before, after)
 	}
 	if start := bytes.Index(line, pushMarker); start >= 0 {
 		return r.addPush(p, line[start:], r.timeOf(line))
@@ -79,7 +80,7 @@ func (r *reader) parse(p *pod, line []byte) bool {
 		p.idle.include(r.idleTimeOf(line))
 	}
 	if node := terminatedNode(line); node != nil {
-		r.log.addTermination(node, r.secondOf(line))
+		r.log.addTermination(node, r.timeOf(line))
 	}
 	if _, after, found := bytes.Cut(line, triggerMarker); found {
 		keys, _, isComplete := bytes.Cut(after, []byte("]"))
@@ -138,7 +139,8 @@ func (r *reader) commit(p *pod) {
 	}
 }
 
-func (r *reader) addResponse(p *pod, before, after []byte, at time.Time) bool {
+func (r *reader) addResponse(p *pod, line, before, after []byte) bool {
+	at := r.secondOf(line)
 	sent, ok := parseResponse(before, after)
 	// At the debug level, istiod also logs the pushes of only endpoints. They are estimated at every level.
 	if !ok || bytes.Contains(before, []byte("debug")) {
@@ -158,8 +160,9 @@ func (r *reader) addResponse(p *pod, before, after []byte, at time.Time) bool {
 	isFirstRequest := string(sent.xdsType) == "CDS" || string(sent.xdsType) == "WADS" // of an Envoy or a ztunnel
 	switch {
 	case !sent.requested:
-		keepEarliest(&proxy.firstActivity, at)
+		keepEarliest(&proxy.firstPush, at)
 	case isFirstRequest:
+		keepEarliest(&proxy.firstConnection, cmp.Or(r.timeOf(line), at)) // a short Job can end within the same second
 		requests.Connections = 1
 		proxy.Connections = append(proxy.Connections, at.Unix())
 		r.connections++
