@@ -13,15 +13,18 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
 	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 )
 
 // backends describes the requests that can reach some pods, once those are endpoints.
 type backends struct {
-	namespaces map[string]bool // of the pods, and the root namespace
-	hosts      map[string]bool // of the pods' services, and of the aliases and routes that lead to those
-	all        bool            // any request can depend on such a pod, or come from it
-	skipped    map[string]bool // the hosts that mayServe has ruled out
+	namespaces   map[string]bool // of the pods, and the root namespace
+	hosts        map[string]bool // of the pods' services, and of the aliases and routes that lead to those
+	all          bool            // any request can depend on such a pod
+	hasNewClient bool            // a pod sends requests that no connected pod does
+	skipped      map[string]bool // the hosts that mayServe has ruled out
 }
 
 func newBackends() *backends {
@@ -39,7 +42,8 @@ func (b *backends) mayServe(d *reach.Destination) bool {
 
 func (b *backends) addPod(n *dataplane.Network, pod *snapshot.Pod) {
 	replica := connectedReplica(n, pod)
-	b.all = b.all || replica == nil || replica.IsGateway() || replica.IsWaypoint()
+	b.hasNewClient = b.hasNewClient || replica == nil
+	b.all = b.all || replica.IsGateway() || replica.IsWaypoint()
 	b.namespaces[pod.Namespace] = true
 	for _, svc := range n.Services() {
 		if svc.Namespace == pod.Namespace && (len(svc.Spec.Selector) == 0 || snapshot.Selects(svc.Spec.Selector, pod.Labels)) {
@@ -132,24 +136,17 @@ func hasTarget(c *result.Change, matches func(to string) bool) bool {
 	return slices.ContainsFunc(slices.Concat(c.Before, c.After), func(part result.Part) bool { return slices.ContainsFunc(part.To, matches) })
 }
 
-// routesAvoid reports whether the change only edits routes within virtual hosts from which no request can reach the
-// unready pods or some other hosts. That saves a tenth of the CPU time of a one-route diff with 3,000 services.
-func (a *Analysis) routesAvoid(unready *backends, hosts iter.Seq[string]) bool {
-	if unready.all || !a.edited.Complete || !a.edited.Kept.Has(edits.ByRoute) {
+// routesAvoid reports whether the change only edits routes within virtual hosts from which no request can reach some hosts.
+// That saves a tenth of the CPU time of a one-route diff with 3,000 services.
+func (a *Analysis) routesAvoid(hosts iter.Seq[string]) bool {
+	if !a.editsOnlyRoutes() {
 		return false
 	}
 	b := newBackends()
-	maps.Copy(b.hosts, unready.hosts)
 	for host := range hosts {
 		b.hosts[host] = true
 	}
-	for _, pod := range a.networks[reach.Head].Pods() {
-		if pod.IsGateway() || pod.IsWaypoint() { // it can forward a request to any host
-			for _, target := range pod.Proxy().Targets {
-				b.hosts[target.Service.Host] = true
-			}
-		}
-	}
+	b.addRelays(a.networks[reach.Head])
 	a.addDependents(b)
 	leadsAnywhere := func(to string) bool {
 		services := a.networks[reach.Head].Mesh.Views[0].ServicesByHost(to[strings.LastIndexByte(to, '|')+1:])
@@ -159,4 +156,46 @@ func (a *Analysis) routesAvoid(unready *backends, hosts iter.Seq[string]) bool {
 		keepsDomains := c.Type == "rds" && len(c.Before) == 1 && len(c.After) == 1 && slices.Equal(c.Before[0].Domains, c.After[0].Domains)
 		return !keepsDomains || b.areNamedBy(&c) || hasTarget(&c, leadsAnywhere)
 	})
+}
+
+func (a *Analysis) editsOnlyRoutes() bool {
+	return a.edited.Complete && a.edited.Kept.Has(edits.ByRoute)
+}
+
+// addRelays adds the Services of gateways and waypoints, which can forward a request to any host.
+func (b *backends) addRelays(n *dataplane.Network) {
+	for _, pod := range n.Pods() {
+		if pod.IsGateway() || pod.IsWaypoint() {
+			for _, target := range pod.Proxy().Targets {
+				b.hosts[target.Service.Host] = true
+			}
+		}
+	}
+}
+
+// addEditedHosts adds the hosts for which the change can affect a client that neither prediction has.
+func (a *Analysis) addEditedHosts(b *backends) {
+	if !a.editsOnlyRoutes() {
+		b.all = true
+		return
+	}
+	changed := map[snapshot.Key]bool{}
+	for _, ref := range a.edited.Changed {
+		changed[inventory.KeyOf(ref)] = true
+	}
+	for _, network := range a.networks {
+		b.addRelays(network)
+		for _, view := range network.Mesh.Views {
+			for _, vs := range view.VirtualServices {
+				if !routespec.ComesFrom(vs, changed) {
+					continue
+				}
+				for _, host := range vs.Spec.GetHosts() {
+					b.hosts[strings.ToLower(host)] = true
+					b.all = b.all || hostname.IsWildcard(host)
+				}
+			}
+		}
+	}
+	a.addDependents(b)
 }

@@ -32,14 +32,18 @@ func (a *Analysis) tryWithEndpoints(ctx context.Context) error {
 	conditions := map[string]string{} // by host
 	idle := a.idleBackends(conditions)
 	repaired := a.repairedServices(conditions)
+	if len(conditions) > 0 && a.routesAvoid(maps.Keys(conditions)) {
+		clear(conditions)
+	}
 	ready, hasUnready := a.readySnapshots()
 	unready := newBackends()
 	if hasUnready {
 		unready = a.findUnreadyBackends(ready)
 	}
-	checksReadiness := hasUnready && !a.dependsOnReadiness
+	checksReadiness := hasUnready && !a.dependsOnReadiness &&
+		(unready.all || unready.hasNewClient || !a.routesAvoid(maps.Keys(unready.hosts)))
 	unready.all = unready.all && checksReadiness
-	if len(conditions) == 0 && !checksReadiness || a.routesAvoid(unready, maps.Keys(conditions)) {
+	if len(conditions) == 0 && !checksReadiness {
 		return nil
 	}
 	trial := *a

@@ -43,6 +43,9 @@ func (a *Analysis) findUnreadyBackends(ready [2]*snapshot.Snapshot) *backends {
 	}
 	a.addDependents(b)
 	a.dependsOnReadiness = hasNewProxy && !a.options.check.OnlyRequests || a.editsConcern(b)
+	if b.hasNewClient {
+		a.addEditedHosts(b)
+	}
 	return b
 }
 

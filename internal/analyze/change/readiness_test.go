@@ -3,6 +3,7 @@ package change_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/mesh-audit/mesh-audit/audit"
@@ -50,17 +51,22 @@ func TestOnlyChangesThatReachAnUnreadyPodDependOnIt(t *testing.T) {
 	}
 	base := meshtest.Namespaces("a", "b") + meshtest.Workload{Name: "a/web"}.String() + service("a/web", "web") +
 		meshtest.UnreadyPod("b/down", "192.0.2.7") + service("b/down", "down")
+	pending := meshtest.Namespaces("c") + strings.Replace(meshtest.UnreadyPod("c/new", "''"), "Running", "Pending", 1)
+	private := meshtest.Object("VirtualService", "c/web", "hosts: [web.a.svc.cluster.local]", "exportTo: [.]",
+		"http: [{route: [{destination: {host: missing}}]}]")
 	for name, test := range map[string]struct {
 		before, after string
 		depends       bool
 	}{
-		"harmless route elsewhere": {after: route("web", "web")},
-		"broken route elsewhere":   {after: route("web", "missing")},
-		"route to the pod":         {after: route("web", "down.b.svc.cluster.local"), depends: true},
-		"route away from the pod":  {before: route("web", "down.b.svc.cluster.local"), after: route("web", "missing"), depends: true},
-		"Sidecar that keeps it":    {before: sidecar("'*/*'"), after: sidecar("a/*, b/*")},
-		"Sidecar that drops it":    {before: sidecar("'*/*'"), after: sidecar("a/*"), depends: true},
-		"policy for the pod":       {after: meshtest.Object("AuthorizationPolicy", "b/deny"), depends: true},
+		"harmless route elsewhere":           {after: route("web", "web")},
+		"broken route elsewhere":             {after: route("web", "missing")},
+		"route to the pod":                   {after: route("web", "down.b.svc.cluster.local"), depends: true},
+		"route away from the pod":            {before: route("web", "down.b.svc.cluster.local"), after: route("web", "missing"), depends: true},
+		"harmless route of a pending client": {before: pending, after: pending + route("web", "web")},
+		"broken route of a pending client":   {before: pending, after: pending + private, depends: true},
+		"Sidecar that keeps it":              {before: sidecar("'*/*'"), after: sidecar("a/*, b/*")},
+		"Sidecar that drops it":              {before: sidecar("'*/*'"), after: sidecar("a/*"), depends: true},
+		"policy for the pod":                 {after: meshtest.Object("AuthorizationPolicy", "b/deny"), depends: true},
 	} {
 		sides := meshtest.Load(t, base+test.before, base+test.after)
 		if _, depends := lostRequests(t, sides[0], sides[1]); depends != test.depends {
