@@ -71,6 +71,10 @@ func Discover(ctx context.Context, root string, exclude []string) (*Repository, 
 	defer d.pool.Close()
 	d.localFiles = render.FindLocalFiles(ctx, root)
 	survey, err := d.addEnvironments(ctx, repo, exclude)
+	if err == nil && len(repo.Environments) == 0 && len(d.localFiles) > 0 { // the mesh might be the ignored output of a generator
+		d.localFiles = nil
+		survey, err = d.addEnvironments(ctx, repo, exclude)
+	}
 	if err != nil {
 		return nil, err
 	} else if len(repo.Environments) == 0 && len(survey.Unread) > 0 {
@@ -87,6 +91,7 @@ func Discover(ctx context.Context, root string, exclude []string) (*Repository, 
 		}
 	}
 	repo.makeNamesUnique()
+	d.localFiles = nil // the trial reports the ignored manifests in an environment
 	return repo, d.tryChecks(ctx, repo, survey)
 }
 
