@@ -149,7 +149,7 @@ func checkMigration(t *testing.T, repo *repotest.Repository, policies *teamPolic
 		repo.Commit(t)
 		if fromSnapshot && strings.Contains(stdout, "This is the last step") { // the cluster has not caught up
 			again := string(stdoutOf(t, args...))
-			if !strings.HasPrefix(again, "UNCHANGED:") || !maps.Equal(written, repo.Files(t)) {
+			if !strings.Contains(again, "\nUNCHANGED:") || !maps.Equal(written, repo.Files(t)) {
 				t.Errorf("the same snapshot must not lead to another step:\n%s", again)
 			}
 		}
@@ -170,7 +170,7 @@ func checkMigration(t *testing.T, repo *repotest.Repository, policies *teamPolic
 }
 
 func checkAmbientEnd(t *testing.T, m *mesh.Mesh, first, last repotest.Objects, report string) {
-	if !strings.HasPrefix(report, "DONE:") {
+	if !strings.Contains(report, "\nDONE:") {
 		t.Errorf("the plan did not reach its end:\n%s", report)
 	}
 	for i := range m.Snapshot.Pods {
