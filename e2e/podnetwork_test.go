@@ -16,6 +16,7 @@ import (
 // It is an egress proxy, as Konnectivity is in a managed cluster.
 type podNetwork struct {
 	servers sync.Map // loopback addresses by pod IP:PORT
+	open    sync.Map // the connections to those servers
 	flag    string   // for the API server
 }
 
@@ -30,6 +31,14 @@ egressSelections: [{name: cluster, connection: {proxyProtocol: HTTPConnect, tran
 	server.Start()
 	t.Cleanup(server.Close)
 	return n
+}
+
+// route gives a pod's address to another server. It ends all connections, because the API server would reuse them.
+func (n *podNetwork) route(address, server string) {
+	n.servers.Store(address, server)
+	for connection := range n.open.Range {
+		_ = connection.(net.Conn).Close()
+	}
 }
 
 func (n *podNetwork) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -47,6 +56,8 @@ func (n *podNetwork) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer func() { _ = server.Close() }()
+	n.open.Store(server, nil)
+	defer n.open.Delete(server)
 	client, _, err := http.NewResponseController(w).Hijack()
 	if err != nil {
 		return
