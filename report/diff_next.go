@@ -53,7 +53,7 @@ func (v *diffView) nextStep() nextStep {
 			return orAccept(v.fix()+" "+text, "To accept the change instead")
 		}
 		return orAccept(text+" Otherwise, correct or revert the policy.", "To accept the change instead")
-	case failed("lost") && v.hostsOf(isKnownLoss) == 0 && v.hostsOf(effect.IsLost) > 0 && v.RefreshCommand != "":
+	case failed("lost") && v.hostsOf(isKnownLoss) == 0 && v.missingDataAdvice() != "" && v.RefreshCommand != "":
 		step := orAccept("The saved traffic data has expired, so it cannot show that these requests are unused. "+
 			"Refresh it from the environment's cluster, and commit the file with this change:", "If you know that no client sends them")
 		step.remedy = v.RefreshCommand
@@ -61,6 +61,11 @@ func (v *diffView) nextStep() nextStep {
 	case failed("lost") && v.hostsOf(isKnownLoss) == 0 && v.missingDataAdvice() != "":
 		return orAccept("The traffic data cannot show whether any client sends these requests. "+v.missingDataAdvice(),
 			"If you know that no client sends them")
+	case failed("lost") && v.RefreshCommand != "" && v.dataCanExcuse(slices.Concat(v.byHost(effect.IsLost)...)):
+		step := orAccept(v.fix()+" To save the traffic data, run this command on the environment's cluster, and commit the file:",
+			"If the change is intended")
+		step.remedy = v.RefreshCommand
+		return step
 	case failed(unreachableCondition) && v.hostsOf(hasFate(result.CallFails)) == 0:
 		return orAccept(v.unreachableFix(), "If the change is intended")
 	case failed("lost", unreachableCondition, "rerouted", "admitted"):
@@ -119,7 +124,7 @@ func (v *diffView) causeFix() string {
 		in = v.cited(v.inputs[calls[0].Causes[0]])
 	}
 	switch {
-	case v.areCausedBySidecars(calls) && !slices.ContainsFunc(calls, hasKnownClient):
+	case v.dataCanExcuse(calls):
 		return "No client is known to use these hosts. To show that they are unused, give the check traffic data, " +
 			"with the traffic setting or --traffic. Otherwise, import the hosts, or revert " + v.causesText(calls) + "."
 	case len(groupBy(calls, causeKey)) == 1 && calls[0].Together && !calls[0].Unconfirmed:
@@ -143,8 +148,8 @@ func (v *diffView) causeFix() string {
 // hasKnownClient reports a request that traffic data cannot excuse.
 func hasKnownClient(c *result.CallChange) bool { return c.Seen || len(c.KnownClients) > 0 }
 
-// areCausedBySidecars reports whether only new or edited Sidecars cause some failures.
-func (v *diffView) areCausedBySidecars(calls []*result.CallChange) bool {
+// dataCanExcuse reports whether only new or edited Sidecars cause some failures, and no client is known.
+func (v *diffView) dataCanExcuse(calls []*result.CallChange) bool {
 	isOtherEdit := func(id string) bool {
 		in := v.cited(v.inputs[id])
 		return in == nil || in.Head.IsZero() || in.Ref().Kind != "Sidecar"
@@ -152,7 +157,7 @@ func (v *diffView) areCausedBySidecars(calls []*result.CallChange) bool {
 	hasOtherCause := func(c *result.CallChange) bool {
 		return len(c.Causes) == 0 || slices.ContainsFunc(c.Causes, isOtherEdit)
 	}
-	return len(calls) > 0 && !slices.ContainsFunc(calls, hasOtherCause)
+	return len(calls) > 0 && !slices.ContainsFunc(calls, hasOtherCause) && !slices.ContainsFunc(calls, hasKnownClient)
 }
 
 // causesText names the edited resources that cause some failures.

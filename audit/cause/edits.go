@@ -223,8 +223,12 @@ func (s *site) ofSidecar(c *result.Cause) []result.Fix {
 	if _, err := fmt.Sscanf(c.Field, "spec.egress[%d]", &index); err != nil || found == nil {
 		return nil
 	}
+	host := s.Host
+	if snapshot.HasVariable(host) { // the real name is unknown
+		host = "*"
+	}
 	return []result.Fix{{Object: c.Object, Field: fmt.Sprintf("spec.egress[%d].hosts", index),
-		YAML: yamltext.Sprintf("- %s", found.Namespace+"/"+s.Host)}}
+		YAML: yamltext.Sprintf("- %s", found.Namespace+"/"+host)}}
 }
 
 // ofListeners lets the listeners of a Gateway take routes of all namespaces, or gives those that

@@ -50,7 +50,7 @@ type Diff struct {
 	Result      GateResult   `json:"result,omitempty"` // passed, failed or incomplete, for exit code 0, 1 or 3
 	// AcceptCommand is the shell command that accepts the results. It is empty if they cannot be accepted.
 	AcceptCommand string `json:"-"`
-	// The command that refreshes the data of the traffic setting, if that data has expired.
+	// The command that refreshes the data of the traffic setting, if that data has expired or is missing.
 	RefreshCommand string `json:"refreshCommand,omitempty"`
 
 	// The environment of the settings file that this report describes.

@@ -46,17 +46,21 @@ func handlesAsTCP(step *dataplane.Step) bool {
 type clientView struct {
 	captured, namesHost bool
 	kind                traffic.Kind
+	sidecarKind         traffic.Kind // what a sidecar would report instead of ztunnel
 }
 
 func (w *Witnesses) viewOf(r Request, own *dataplane.Step) clientView {
 	if own == nil {
 		return clientView{}
 	}
+	var sidecarKind traffic.Kind
 	namesHost := own.Backend().Host != ""
 	if own.Route != nil { // ztunnel names the Service or the pod
 		namesHost = own.Outcome.Reason != dataplane.Passthrough
+		port := r.Destination.Ports[reach.Base]
+		sidecarKind.TCP = !r.Request.Scheme.IsHTTP() || port == nil || port.Protocol.IsTCP()
 	}
-	return clientView{captured: true, namesHost: namesHost, kind: w.kindAt(r, own)}
+	return clientView{captured: true, namesHost: namesHost, kind: w.kindAt(r, own), sidecarKind: sidecarKind}
 }
 
 // kindAt returns the kind of series that a request needs. A port without a declared protocol is also simulated with opaque TCP,
@@ -129,12 +133,28 @@ func (w *Witnesses) ownWitness(client *reach.Client, view clientView) (isListed 
 		return false, result.RequestNotCaptured
 	case w.Strict, IsShortLived(pod) && e.Status <= traffic.Silent && !wasScrapedForAWeek(&e):
 		return false, result.ShortLivedClient
+	case e.Missing == result.ZtunnelNotScraped && w.regainsReportingSidecar(client, view.sidecarKind):
 	case e.Missing != "":
 		return false, e.Missing
 	case !view.namesHost && w.base.Coverage().HasUnnamedTraffic(pod.Proxy(), view.kind):
 		return false, result.UnnamedDestination
 	}
 	return false, ""
+}
+
+// regainsReportingSidecar reports whether a change reverts a move to ambient mode that is newer than the data.
+// The client's sidecar then reported until the data ends, so ztunnel would add nothing.
+func (w *Witnesses) regainsReportingSidecar(client *reach.Client, kind traffic.Kind) bool {
+	pod := client.Pods[reach.Head]
+	if pod == nil || !pod.HasProxy() {
+		return false
+	}
+	coverage := w.head.Coverage()
+	e := coverage.OfKind(pod.Proxy(), kind)
+	reportedToEnd := e.Status == traffic.Observed && e.Missing == "" && e.Dated >= timeline.Week && e.Idle == 0
+	// A request to a host that the Sidecar omits can appear as TCP passthrough.
+	return reportedToEnd && !coverage.HasUnnamedTraffic(pod.Proxy(), kind) &&
+		!coverage.HasUnnamedTraffic(pod.Proxy(), traffic.Kind{TCP: true})
 }
 
 // principalWitness handles a service account without pods. If its namespace is scraped, its requests appear as those of an absent client.
@@ -203,7 +223,7 @@ func (w *Witnesses) ShortPeriods() (young, stale []string) {
 			e = w.evidenceOf(pod, traffic.Kind{TCP: true})
 		}
 		switch {
-		case e.UnknownPeriod:
+		case e.UnknownPeriod, e.Missing == result.ZtunnelNotScraped: // see regainsReportingSidecar
 		case e.Period < timeline.Week:
 			isYoung[WorkloadName(pod)] = true
 		case e.Idle >= timeline.Week:

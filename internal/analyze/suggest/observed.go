@@ -38,7 +38,8 @@ func (tr *trafficReview) observe() error {
 		return nil
 	}
 	if tr.current.Audit.RunningProxies() == 0 {
-		return errors.New("the input has no proxies. Include the workloads, and specify --inject if their namespaces are not labeled")
+		return errors.New("the input has no proxies. Include the workloads, and specify --inject if their namespaces are not labeled. " +
+			"If remote charts deploy them, add --allow-network, or read them from the cluster with --on live")
 	}
 	if !slices.ContainsFunc(tr.traffic.Records(), func(r traffic.Record) bool { return !r.DestinationOnly }) {
 		return errors.New(`the traffic data has no client-side reports (reporter="source"), so it omits external hosts ` +

@@ -119,7 +119,7 @@ func (r runner) readAndAnalyze(ctx context.Context, e *settings.Environment, c *
 	} else if err != nil {
 		return nil, err
 	}
-	if sides.Traffic.Expired() {
+	if sides.Traffic == nil || sides.Traffic.Expired() {
 		d.RefreshCommand = e.Sources.RefreshCommand()
 	}
 	// Saved data keeps retired clients and hosts. They matter only if the change affects them, which the report then shows.

@@ -102,9 +102,9 @@ func (f *TrafficFile) expire(seen *traffic.Seen, before time.Time) {
 	}
 }
 
-// RefreshCommand returns the command that extends an expired file, or "".
+// RefreshCommand returns the command that extends an expired file, or that creates the first one. Otherwise, it returns "".
 func (s *Sources) RefreshCommand() string {
-	i := slices.IndexFunc(s.Traffic, func(file TrafficFile) bool { return file.Expired && file.CanBeSaved() })
+	i := slices.IndexFunc(s.Traffic, func(file TrafficFile) bool { return (file.Expired || !s.HasTraffic()) && file.CanBeSaved() })
 	if i < 0 {
 		return ""
 	}

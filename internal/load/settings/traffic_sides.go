@@ -63,7 +63,12 @@ func (c *comparison) readTrafficFile(ctx context.Context, seen *traffic.Seen, fi
 		if isRefreshed {
 			lifetime = ReviewLifetime
 		}
-		c.warn(file.Name, describeTrafficEdit(before, after, isRefreshed))
+		warning := describeTrafficEdit(before, after, isRefreshed)
+		if before != nil && len(after) > 0 && !seen.Includes(earlier) {
+			warning += " It removes records. They count in this comparison, " +
+				"but later checks can pass a change that breaks those requests."
+		}
+		c.warn(file.Name, warning)
 		if before != nil {
 			err = seen.ReadNamed(file.Name, bytes.NewReader(before))
 		}
@@ -85,7 +90,7 @@ func describeTrafficEdit(before, after []byte, isRefreshed bool) string {
 	case isRefreshed:
 		return "This change refreshes the traffic data." + trust
 	}
-	return "This change edits the traffic data. Any records that it removes still count in this comparison."
+	return "This change edits the traffic data." + trust
 }
 
 // versionsOf returns the content of a file on each side, or nil. A file that Git ignores is no part of the change.
