@@ -141,7 +141,7 @@ test("a selected cell can be linked, and its explain command runs", async (t) =>
 
 test("suggest names its input and starts with the proposals", async (t) => {
   const page = await open(t, report("html", [...demos.suggest.args, "-n", "shop"]));
-  assert.match(await page.locator("header").innerText(), /Input: demo mesh\. Filter: -n shop\..*Risk:/s);
+  assert.match(await page.locator("header").innerText(), /Input: demo shop\. Filter: -n shop\..*Risk:/s);
   const headings = await page.locator("h2").allInnerTexts();
   assert.deepEqual(headings.slice(0, 4), ["Changes by saving", "Saving and measured risk", "Proposed Sidecars", "Risks"]);
   assert.equal(await page.locator(".inspector h3").count(), 2);
