@@ -1,6 +1,7 @@
 package pushes
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -63,7 +64,31 @@ func (c *catalog) newSchedule() *schedule {
 			s.storms[window+1] = true
 		}
 	}
+	c.addSlowStorms(s, proxies)
 	return s
+}
+
+// addSlowStorms marks each minute in which half of all proxies connect. A short log alone does not show how many there are.
+func (c *catalog) addSlowStorms(s *schedule, proxiesByWindow map[int64]int) {
+	const (
+		windows      = 60 / stormSeconds
+		shortSeconds = 300
+	)
+	covered := c.log.Coverage()
+	population := cmp.Or(int(covered.ProxySeconds/covered.Seconds), c.meshProxies)
+	if population == 0 && covered.Seconds < shortSeconds {
+		return
+	}
+	threshold := max(stormConnections, population/2, len(c.log.Proxies)/2)
+	for first := range proxiesByWindow {
+		connections := 0
+		for i := range int64(windows) {
+			connections += proxiesByWindow[first+i]
+		}
+		for i := int64(0); i < windows && connections >= threshold; i++ {
+			s.storms[first+i] = true
+		}
+	}
 }
 
 // commonInterval returns the time after which most long-running proxies, of several workloads, connect again. It can be 0.
