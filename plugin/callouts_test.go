@@ -237,4 +237,9 @@ func TestCalloutsWithoutService(t *testing.T) {
 		"{name: quota, type: STRICT_DNS, http2_protocol_options: {}, load_assignment: {cluster_name: quota, endpoints: [{lb_endpoints: "+
 		"[{endpoint: {address: {socket_address: {address: "+calledHost+", port_value: 8081}}}}]}]}}}}]")
 	expect(added.write(t, ""), calling("quota").write(t, ""), plugin.ExitYes)
+	expect(added.write(t, ""), added.write(t, "deletion"), plugin.ExitYes)
+
+	direct := calling(calledHost + ":8081")
+	direct.manifests = strings.Replace(direct.manifests, "envoy_grpc: {cluster_name", "google_grpc: {stat_prefix: quota, target_uri", 1)
+	expect(direct.write(t, ""), direct.write(t, "deletion"), plugin.ExitYes)
 }

@@ -32,6 +32,12 @@ func memoryCell(bytes int64) string {
 
 const unpricedFilters = "the unknown memory of Wasm or native filter modules"
 
+func printUnpricedFilters(w *textui.Printer, a *result.Audit) {
+	if slices.ContainsFunc(a.Proxies, func(p result.Proxy) bool { return p.Memory.UnpricedFilters }) {
+		w.Text("The estimates exclude " + unpricedFilters + ".")
+	}
+}
+
 func printProxyMemory(w *textui.Printer, a *result.Audit, m result.ProxyMemory) {
 	if m.StartBytes == 0 {
 		return

@@ -61,6 +61,7 @@ func Scope(out io.Writer, a *result.Audit, o ScopeOptions) error {
 	printAmbientSizes(w, a)
 	if a.Mesh.Totals.MemoryBytes > 0 {
 		w.Text(MemoryCaveat(&a.Mesh))
+		printUnpricedFilters(w, a)
 	}
 	w.Blank()
 	if o.All || o.Wide || len(a.Proxies) == 0 {

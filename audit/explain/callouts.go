@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -47,11 +48,10 @@ func (x *explainer) calloutNotes(e *follow.End) (notes []string) {
 			note := fmt.Sprintf("The proxy's own connections to %s fail, so %s. %s lacks the cluster %s, and they cannot use passthrough.",
 				c, c.Consequence(), nameOf(pod.Proxy()), c.Cluster)
 			if network.MayBeSupplied(pod.Proxy().View, c) {
-				note = fmt.Sprintf("The input does not define %s, the %s. If the mesh also lacks it, %s.", c.Host, c, c.Consequence())
+				note = fmt.Sprintf("The input does not define %s, the %s. If the mesh also lacks it, %s.",
+					cmp.Or(c.Host, "cluster "+c.Cluster), c, c.Consequence())
 			}
-			if c.Host != "" {
-				notes = append(notes, note)
-			}
+			notes = append(notes, note)
 		}
 	}
 	return notes

@@ -63,7 +63,12 @@ func (x *explainer) unbound(r *follow.Round) []result.Cause {
 	slices.SortStableFunc(attached, func(a, b *mesh.VirtualService) int { return specific(b, host) - specific(a, host) })
 	for _, vs := range attached {
 		known := x.causes.TurnedAway(p, vs.Spec.GetHosts()...)
+		known = slices.DeleteFunc(known, func(c result.Cause) bool { // each attached VirtualService has its own turn
+			isAttached := slices.ContainsFunc(attached, func(other *mesh.VirtualService) bool { return other.Ref() == c.Object })
+			return c.Word == "exportTo" && isAttached && c.Object != vs.Ref()
+		})
 		switch {
+		case specific(vs, host) < most && len(vs.Spec.GetHttp()) == 0: // it could not have routed the request
 		case specific(vs, host) < most:
 			out = append(out, result.Cause{
 				Object: vs.Ref(), Field: "spec.hosts", Word: "host-shadowed",

@@ -25,7 +25,7 @@ func (p *Pass) missingCallouts() (list []*missingCallout) {
 	for g, proxy := range p.ofKind(result.Sidecar, result.Router, result.Waypoint) {
 		for _, c := range network.Callouts().OfFilters(proxy) {
 			hasCluster := named(p.Audit.ScopeByID(g.Scope).Resources.CDS, c.Cluster) != nil || named(g.Resources.CDS, c.Cluster) != nil
-			if c.Host == "" || hasCluster || !network.Uses(proxy, c) {
+			if hasCluster || c.InBootstrap() || c.Host == "" && network.HasClusterFor(network.PodOf(proxy), c) || !network.Uses(proxy, c) {
 				continue
 			}
 			if byCallout[c] == nil {
@@ -43,7 +43,10 @@ func (p *Pass) reportCallout(m *missingCallout, message string) {
 	f := result.Finding{Object: m.Source, Field: m.Field, Message: message, Symptom: m.Consequence()}
 	proxy := p.Proxy(m.groups[0])
 	var causes []result.Cause
-	if p.ask(proxy.View) {
+	if m.Host == "" {
+		f.Severity = result.SeverityWarning
+		f.Cause = "No EnvoyFilter in the input adds this cluster. Add one, unless a custom bootstrap file defines the cluster."
+	} else if p.ask(proxy.View) {
 		causes = p.Causes.NoCluster(proxy, m.Cluster, 0)
 	}
 	if len(causes) > 0 {

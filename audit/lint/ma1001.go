@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/mesh-audit/mesh-audit/audit/cause"
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -45,6 +46,10 @@ func (p *Pass) withoutTracer(view *mesh.View, provider, cluster string) {
 		}
 		f.Message = fmt.Sprintf("Envoy rejects listeners because tracing provider %s has no cluster", provider)
 		f.Cause = fmt.Sprintf("The tracing provider needs cluster %s, which the affected proxies do not receive.", cluster)
+		if causes := p.Causes.NoCluster(at, cluster, 0); len(causes) > 0 && causes[0].Word == "exportTo" {
+			f.Cause += " " + sentence(causes[0].Text)
+			f.Fix = p.Causes.Edits(&causes[0], cause.Site{Proxy: at, Host: host})
+		}
 		p.Report(f, p.groups[s.ID]...).providerHost = host
 	}
 }

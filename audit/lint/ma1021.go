@@ -66,6 +66,10 @@ func (p *Pass) authorizer(view *mesh.View, policy *authorizationPolicy) {
 		f.Message = fmt.Sprintf("authorization service %s not found", host)
 		f.Cause = fmt.Sprintf("Authorization provider %s sends its checks to this missing service, "+
 			"so all requests that match the policy are denied.", name)
+		if c := p.Causes.Unread(view, host); c.Word == cause.NamespaceUnread {
+			f.Cause += " " + sentence(c.Text)
+			f.Fix = p.Causes.Edits(&c, cause.Site{Proxy: p.Proxy(touched[0]), Host: host})
+		}
 		p.Report(f, touched...)
 		return
 	}

@@ -112,7 +112,10 @@ func describeOutcome(s *reach.Summary) result.Outcome {
 		outcome.Text += " for " + percent(outcome.Share) + " of requests"
 	}
 	if r.Callout != nil && o.Reason == dataplane.NoCluster {
-		outcome.Text += " (no cluster) for the " + r.Callout.String() + ", so " + r.Callout.Consequence()
+		outcome.Text += " (no cluster)"
+	}
+	if r.Callout != nil && o.Failed() {
+		outcome.Text += " for the " + r.Callout.String() + ", so " + r.Callout.Consequence()
 	}
 	if o.Reason == dataplane.EndpointsNotInInput {
 		outcome.Text = deliveryText(r, o, outcome.AnsweredBy) + "; success " + outcome.Text

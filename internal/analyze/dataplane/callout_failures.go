@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -71,6 +72,9 @@ func hasDescriptor(b *calls.Branch, c *calls.Call, stage int) bool {
 
 // HasClusterFor reports whether a pod's proxy has the cluster of a callout.
 func (n *Network) HasClusterFor(pod *Pod, c *Callout) bool {
+	if c.direct.Host != "" { // it needs none
+		return true
+	}
 	has := func(via calls.Via) bool { return n.Analyzer.Cluster(n.Envoy(pod, via), c.Cluster).Digest != 0 }
 	return has(calls.Outbound) || !c.Source.IsZero() && has(calls.Inbound) // a patch can add a cluster in either context
 }
@@ -107,7 +111,9 @@ type clusterUse struct {
 
 // MissingCallouts returns the callouts of a pod's proxy that have no cluster in the predicted configuration.
 func (n *Network) MissingCallouts(pod *Pod) []*Callout {
-	return slices.DeleteFunc(n.Callouts().Of(pod.proxy), func(c *Callout) bool { return n.HasClusterFor(pod, c) || !n.Uses(pod.proxy, c) })
+	return slices.DeleteFunc(n.Callouts().Of(pod.proxy), func(c *Callout) bool {
+		return c.Dormant || c.InBootstrap() || n.HasClusterFor(pod, c) || !n.Uses(pod.proxy, c)
+	})
 }
 
 // MayBeSupplied reports whether the real mesh might have a callout's cluster, from the bootstrap file or a service outside the input.
@@ -160,3 +166,22 @@ func (c *Callout) failureAt(b *calls.Branch, index int, request *calls.Call) *ca
 	}
 	return &c.filter.failure
 }
+
+// directHop connects a proxy to a DNS name without a cluster. iptables does not capture the proxy's own connections.
+type directHop struct{}
+
+func (directHop) forward(n *Network, f *Flow) (branches []branch) {
+	answer := n.Resolve(f.At, f.Request.Host, f.Request.Port)
+	step := Step{Object: answer.Object}
+	if answer.Failure != "" || answer.Service == nil || len(answer.Records) == 0 {
+		return finish(step, cmp.Or(answer.Failure, NotCaptured))
+	}
+	for _, group := range n.groupReplicas(answer.Records) {
+		next, flow := n.connect(*f.to(netip.AddrPortFrom(group.endpoint.Address.Addr(), f.Destination.Port())))
+		branches = append(branches, branch{group.share, &step, next, flow})
+	}
+	return branches
+}
+
+// inspect has nothing to add, because diff traces every such connection.
+func (directHop) inspect(*Network, *Flow, *Fingerprint) {}

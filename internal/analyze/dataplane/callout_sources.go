@@ -6,6 +6,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"google.golang.org/protobuf/types/known/structpb"
@@ -14,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/xds/filter"
 )
 
@@ -66,6 +68,7 @@ func patchCallouts(view *mesh.View) (list []declaredCallout) {
 				seen[ref.cluster] = true
 				c := newCallout(ref.cluster, f.Ref(), fmt.Sprintf("spec.configPatches[%d].patch.value", i))
 				ref.describe(c)
+				c.Dormant = ref.isDormant(view)
 				list = append(list, declaredCallout{c, scope.EnvoyFilterPolicy{EnvoyFilter: f.Spec}, p.GetMatch().GetContext()})
 			}
 		}
@@ -102,6 +105,7 @@ type clusterReference struct {
 	path          string // the normalized keys from the root of the patch, each after a dot
 	name, typeURL string
 	config        settings
+	disabled      bool
 }
 
 var (
@@ -133,6 +137,7 @@ func clusterReferences(value any, at clusterReference) (list []clusterReference)
 		switch {
 		case fields["typedconfig"] != nil:
 			at.name = fields.text("name")
+			at.disabled = fields.text("disabled") == "true"
 		case fields["typeurl"] != nil: // a TypedStruct
 			at.typeURL = fields.text("typeurl")
 			at.config = settingsOf(fields["value"])
@@ -155,7 +160,7 @@ func clusterReferences(value any, at clusterReference) (list []clusterReference)
 
 func (r *clusterReference) clustersIn(text string) (names []string) {
 	switch {
-	case clusterField.MatchString(r.path):
+	case r.directTarget(text).Host != "", clusterField.MatchString(r.path):
 		return []string{text}
 	case strings.HasSuffix(r.path, ".statprefix"), strings.HasSuffix(r.path, ".authority"):
 		return nil
@@ -169,6 +174,40 @@ func (r *clusterReference) clustersIn(text string) (names []string) {
 }
 
 func (r *clusterReference) isIn(extension string) bool { return strings.Contains(r.typeURL, extension) }
+
+// directTarget returns the host and port in the target_uri of a google_grpc service, or zero for any other field or target.
+func (r *clusterReference) directTarget(text string) Backend {
+	if !strings.HasSuffix(r.path, ".googlegrpc.targeturi") {
+		return Backend{}
+	}
+	host, portText, _ := strings.Cut(strings.TrimPrefix(text, "dns:///"), ":")
+	port, _ := strconv.Atoi(portText)
+	if port == 0 || host == "localhost" || literalAddress(host).IsValid() {
+		return Backend{}
+	}
+	return Backend{Host: host, Port: port}
+}
+
+// isDormant reports whether a filter needs a route's settings, which no patch adds.
+func (r *clusterReference) isDormant(view *mesh.View) bool {
+	isSet := func(key string) bool {
+		sets := func(p *networking.EnvoyFilter_EnvoyConfigObjectPatch) bool {
+			return hasKey(p.GetPatch().GetValue().AsMap(), key)
+		}
+		return slices.ContainsFunc(view.EnvoyFilters, func(f *snapshot.EnvoyFilter) bool {
+			return slices.ContainsFunc(f.Spec.GetConfigPatches(), sets)
+		})
+	}
+	return r.disabled && !isSet(normalizedKey(r.name)) || r.isIn(".http.ratelimit.") && !isSet("ratelimits")
+}
+
+// hasKey searches a JSON value for a normalized key, at any depth.
+func hasKey(value any, key string) bool {
+	children, _ := value.([]any)
+	fields := settingsOf(value)
+	children = slices.AppendSeq(slices.Clip(children), maps.Values(fields))
+	return fields[key] != nil || slices.ContainsFunc(children, func(child any) bool { return hasKey(child, key) })
+}
 
 // describe sets what the extension does without its cluster. The defaults are those of Envoy's API reference.
 func (r *clusterReference) describe(c *Callout) {
@@ -204,6 +243,9 @@ func (r *clusterReference) describe(c *Callout) {
 	if strings.Contains(r.path, ".envoygrpc.") {
 		c.scheme = GRPC
 	}
+	c.direct = r.directTarget(r.cluster)
+	isRoute := r.isIn(".tcp_proxy.") || strings.Contains(r.path, ".route.")
+	c.Traced = isRoute || r.isIn(".ext_authz.") && c.Effect == RequestsFail && c.direct.Host == ""
 	if c.Effect == RequestsFail {
 		c.filter = r.blockingFilter()
 	}

@@ -26,6 +26,12 @@ type Callout struct {
 	Source   result.Ref // otherwise, the resource that makes the proxy call the host
 	Field    string
 
+	// Dormant is true if no EnvoyFilter in the input enables the filter for a route, so that it calls nothing yet.
+	Dormant bool
+	// Traced is true if the requests that need the callout already follow it to its server.
+	Traced bool
+
+	direct Backend // set for google_grpc, which resolves a name instead of using a cluster; Cluster is then its target_uri
 	scheme Scheme
 	filter *blockingFilter // nil unless tracing can decide which requests fail
 }
@@ -47,6 +53,9 @@ const (
 
 // Consequence describes the effect, with the response status if that is known.
 func (c *Callout) Consequence() string {
+	if c.Dormant && c.Effect == RequestsFail {
+		return "requests fail once a route uses the filter"
+	}
 	if c.filter != nil {
 		return fmt.Sprint(c.Effect, " with ", c.filter.failure.Status)
 	}
@@ -66,8 +75,19 @@ func (c *Callout) IsKnown(view *mesh.View) bool {
 	return c.Host != "" && !slices.ContainsFunc(view.ServicesByHost(c.Host), isPlaceholder)
 }
 
+// InBootstrap reports whether Istio's bootstrap template can define the cluster (tools/packaging/common/envoy_bootstrap.json).
+func (c *Callout) InBootstrap() bool {
+	return slices.Contains([]string{
+		"agent", "prometheus_stats", "sds-grpc", "xds-grpc", "zipkin", "lightstep", "datadog_agent", "envoy_metrics_service",
+		"envoy_accesslog_service",
+	}, c.Cluster)
+}
+
 // Request returns the proxy's request, without a source.
 func (c *Callout) Request() Request {
+	if c.direct.Host != "" {
+		return Request{Scheme: GRPC, Host: c.direct.Host, Port: c.direct.Port, Path: "/", Callout: c}
+	}
 	return Request{Scheme: cmp.Or(c.scheme, HTTP), Host: cmp.Or(c.Host, c.Cluster), Port: c.Port, Path: "/", Callout: c}
 }
 

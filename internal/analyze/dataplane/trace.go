@@ -135,6 +135,10 @@ func (n *Network) start(r *Request, flow *Flow) (Hop, error) {
 		return nil, fmt.Errorf("%w: %s/%s", ErrNoSource, r.Source.Namespace, cmp.Or(r.Source.Pod, r.Source.Workload))
 	case r.Callout != nil && !pod.HasProxy():
 		return nil, fmt.Errorf("%w: %s/%s has no proxy", ErrNoSource, pod.Namespace, pod.Workload())
+	case r.Callout != nil && r.Callout.direct.Host != "":
+		flow.From = pod
+		flow.Source = netip.AddrPortFrom(pod.Address, clientPort)
+		return directHop{}, nil
 	case r.Callout != nil:
 		flow.From = pod
 		return clusterHop{name: r.Callout.Cluster}, nil

@@ -68,7 +68,7 @@ func (x *Index) findCallouts() (list []Record) {
 // isInEffect is false for the callout of a patch that matches nothing in the client's proxy.
 func (w *Witnesses) isInEffect(d declaration) bool {
 	pod := w.comparison.Clients[d.client].Pods[reach.Head]
-	return d.Callout == nil || pod.HasProxy() && w.comparison.Networks[reach.Head].Uses(pod.Proxy(), d.Callout)
+	return d.Callout == nil || !d.Callout.Dormant && pod.HasProxy() && w.comparison.Networks[reach.Head].Uses(pod.Proxy(), d.Callout)
 }
 
 // needsImport reports whether a proxy has a callout in its configuration, and no EnvoyFilter adds the cluster.

@@ -6,7 +6,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 )
 
-// LostCallouts returns the proxies' own connections that lose their cluster. One difference has all sidecars that lose a callout.
+// LostCallouts returns the proxies' own connections that start to fail. One difference has all sidecars that lose a callout.
 func (c *Comparison) LostCallouts() (list []*Difference) {
 	if len(c.Networks[Head].Callouts()) == 0 {
 		return nil
@@ -16,8 +16,8 @@ func (c *Comparison) LostCallouts() (list []*Difference) {
 		if !client.Pods[Base].HasProxy() || !client.Pods[Head].HasProxy() {
 			continue
 		}
-		for _, callout := range c.Networks[Head].MissingCallouts(client.Pods[Head]) {
-			if !c.Networks[Base].HasClusterFor(client.Pods[Base], callout) {
+		for _, callout := range c.Networks[Head].Callouts().Of(client.Pods[Head].Proxy()) {
+			if !c.loses(client, callout) {
 				continue
 			}
 			if known := ofSidecars[callout]; known != nil && client.Kind == Workload {
@@ -35,6 +35,33 @@ func (c *Comparison) LostCallouts() (list []*Difference) {
 		}
 	}
 	return list
+}
+
+// loses reports whether a proxy loses the cluster of a callout, or a filter's service stops responding.
+func (c *Comparison) loses(client *Client, callout *dataplane.Callout) bool {
+	head, pod := c.Networks[Head], client.Pods[Head]
+	if callout.Dormant || !c.Networks[Base].HasClusterFor(client.Pods[Base], callout) {
+		return false
+	}
+	if !head.HasClusterFor(pod, callout) {
+		return head.Uses(pod.Proxy(), callout)
+	}
+	isSearched := callout.Traced || client.Kind == Workload && callout.Host != "" // as a host that the workload needs
+	if isSearched || callout.Source.IsZero() {
+		return false
+	}
+	trace := func(side int) *Summary {
+		r := callout.Request()
+		r.Source = client.Pods[side].Source()
+		r.Source.External = false
+		paths, _ := c.Networks[side].Trace(r) // both meshes have the client
+		return new(Summarize(paths))
+	}
+	after := trace(Head)
+	if !after.AlwaysFails() || after.Worst.Outcome.Reason == dataplane.DeniedByPolicy || head.Doubt(after.Worst).Placeholder {
+		return false
+	}
+	return !trace(Base).AlwaysFails() && head.Uses(pod.Proxy(), callout)
 }
 
 // waypoints returns a client, without an ID, for each waypoint that both meshes have.
@@ -73,7 +100,7 @@ func (c *Comparison) lostCallout(client *Client, callout *dataplane.Callout) *Di
 		paths, _ := network.Trace(client.Request(d.Request, side)) // both meshes have the client
 		summaries[side] = Summarize(paths)
 	}
-	if callout.Host == "" { // an EnvoyFilter added the cluster, so only its endpoint has an address
+	if d.Request.Port == 0 { // an EnvoyFilter added the cluster, so only its endpoint has an address
 		to := summaries[Base].Worst.Authorizer()
 		d.Request.Host = to.Host
 		d.Request.Port = to.Port

@@ -64,6 +64,8 @@ func describeFailure(c *result.CallChange) string {
 	name := c.From.Namespace + "/" + path.Base(cmp.Or(c.From.Workload, c.From.Name))
 	client := "from " + name
 	switch {
+	case len(c.KnownClients) > 0:
+		client = "from " + c.KnownClients[0].Client
 	case c.From.Namespace == "":
 		client = "from " + cmp.Or(c.From.Name, "a pod without a sidecar")
 	case c.From.Kind == result.Router:
