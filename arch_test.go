@@ -98,7 +98,7 @@ func TestImports(t *testing.T) {
 			if isOurs && stageOf[ours] != "Shared" && !slices.Contains(mayImport[stage], stageOf[ours]) {
 				t.Errorf("%s (%s) must not import %s (%s)", pkg, stage, ours, stageOf[ours])
 			}
-			if isOurs && pkg == "audit/calls" {
+			if isOurs && pkg == "audit/calls" && ours != "internal/shared/xdslist" { // the conformance module links a part of it too
 				t.Errorf("audit/calls must not import %s, because the conformance module links its directory", ours)
 			}
 			for prefix, where := range onlyHere {

@@ -1,0 +1,1 @@
+../../../internal/shared/xdslist/segments.go
