@@ -48,6 +48,9 @@ func (g *global) printSources(read *load.Result) {
 			countIfAny(rendered, "Helm release"))
 		g.once("Read: " + cmp.Or(strings.Join(parts, ", "), "nothing"))
 	}
+	if !g.verbose && rendered > 0 && g.command.Flags().Changed("allow-network") { // it shows that the downloads worked
+		g.once("note: rendered " + countIfAny(rendered, "Helm release")[0])
+	}
 	if len(missing) > 0 {
 		names := slices.Compact(slices.Sorted(slices.Values(missing)))
 		if len(names) > maxNamesShown && !g.verbose {
