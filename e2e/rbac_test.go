@@ -108,7 +108,8 @@ func TestRights(t *testing.T) {
 // TestPrintedRoles checks that a user without permissions is sent to the rbac command, and that its roles suffice.
 func TestPrintedRoles(t *testing.T) {
 	before := audit(t, small.kubeconfig, "scope", "--as", "newcomer")
-	if before.status != 3 || !strings.HasPrefix(before.stdout, "INCOMPLETE: ") || !strings.Contains(before.stdout, "\nMesh: context envtest\n") ||
+	if before.status != 3 || !strings.HasPrefix(before.stdout, "INCOMPLETE: ") ||
+		!strings.Contains(before.stdout, "\nMesh: context envtest\n") ||
 		!strings.Contains(before.stdout, "kubectl mesh-audit rbac --as newcomer\n") {
 		t.Fatalf("exit status %d\n%s%s", before.status, before.stdout, before.stderr)
 	}

@@ -104,8 +104,9 @@ func newCapacityCommand(g *global) *cobra.Command {
 	flags.StringVar(&f.whatIf, "what-if", "",
 		"Hypothetical load or istiod settings to evaluate, such as connections=x3,replicas=10 (see above)")
 	f.input.acceptsOnAlone = true
-	flags.StringVar(&f.input.on, "on", "", "Analyze the -f and -k manifests as if they were applied to this mesh: a snapshot file, a directory, "+
-		"or \"live\" for the cluster")
+	flags.StringVar(&f.input.on, "on", "",
+		"Analyze the -f and -k manifests as if they were applied to this mesh: a snapshot file, a directory, "+
+			"or \"live\" for the cluster")
 	flags.StringSliceVar(&f.metrics, "metrics", nil, "Files with metrics scraped from istiod's port 15014, one file per istiod pod")
 	f.server.add(cmd, "istiod's connections and memory")
 	f.series.add(g, cmd, history.Names, "Exported time series of a past incident, as FILE or NAME=FILE (see above)")

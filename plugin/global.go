@@ -53,7 +53,8 @@ func (g *global) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&g.color, "color", "auto", "When to use color: auto, always or never (auto respects NO_COLOR)")
 	flags.StringVar(&g.settingsFile, "settings", "", "Path of the settings file, or \"none\" to use no file (default: the nearest "+
 		settingsName+" in the repository)")
-	flags.BoolVarP(&g.verbose, "verbose", "v", false, "List the applied settings, all warnings and all ignored input. With --help, list all flags")
+	flags.BoolVarP(&g.verbose, "verbose", "v", false,
+		"List the applied settings, all warnings and all ignored input. With --help, list all flags")
 }
 
 // namespace is the one given with -n; empty if none was.

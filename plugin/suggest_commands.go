@@ -26,9 +26,10 @@ func (f *suggestFlags) commands(cmd *cobra.Command, g *global, in *input.Mesh) s
 	c := sizereport.Commands{
 		Suggest: repeatCommand(cmd), File: cmp.Or(f.update, generatedFile(in)), Canary: f.Canary != "",
 		Live: g.sources.Cluster, Running: in.Snapshot.Running(), ProxyLogs: f.proxyLogs, Demo: g.sources.Demo != "",
-		Stdin:         g.sources.ReadsStdin(),
-		AllNamespaces: g.sources.Cluster && !g.sources.HasManifests() && !cmd.Flags().Changed("namespace") && !cmd.Flags().Changed("all-namespaces"),
-		Diff:          repeatAs(cmd, "diff", "namespace", "all", "pushes"), Apply: g.withConnection("kubectl apply"),
+		Stdin: g.sources.ReadsStdin(),
+		AllNamespaces: g.sources.Cluster && !g.sources.HasManifests() &&
+			!cmd.Flags().Changed("namespace") && !cmd.Flags().Changed("all-namespaces"),
+		Diff: repeatAs(cmd, "diff", "namespace", "all", "pushes"), Apply: g.withConnection("kubectl apply"),
 	}
 	c.SuggestAnywhere = repeatFlags(cmd, cmd.Name(), sharedWith(cmd.Name(), outputFlags), absoluteValue)
 	c.Check = repeatAs(cmd, cmd.Name(), slices.Concat(outputFlags, proposalFlags)...) + " --check"

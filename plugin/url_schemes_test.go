@@ -24,7 +24,8 @@ func TestURLSchemes(t *testing.T) {
 		{"amqp://broker:5672", "main", "tcp", "", plugin.ExitOK},
 		{"amqp://broker:5672", "http", "tcp", "", plugin.ExitOK},
 		{"http://broker:5672", "main", "http", "", plugin.ExitOK},
-		{"http://broker:5672", "tcp", "http", "", plugin.ExitOK}, // although the number is that of AMQP
+		{"http://broker:5672", "tcp", "http", "", plugin.ExitOK},       // although the number is that of AMQP
+		{"mysql://broker:5672", "tcp", "db-mysql", "", plugin.ExitYes}, // protocol detection waits for the client, which waits too
 		{"lb://broker:5672", "main", "http", "", plugin.ExitOK},
 		{"ws://broker:5672", "main", "http", "", plugin.ExitOK},
 		{"ws://broker:5672", "http", "http", upgrade, plugin.ExitYes}, // the server's Envoy rejects an upgrade over HTTP/2

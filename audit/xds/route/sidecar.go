@@ -197,9 +197,15 @@ func (b *Builder) enterScope(s *scope.Scope, p *mesh.Proxy, alike *Alike) {
 // routeHosts are the virtual hosts of a route configuration, by name, the last resort at the end.
 func (b *Builder) routeHosts(r routeName) []virtualHost {
 	overrides := b.hostsInCommon(r)
-	switch {
-	case overrides != nil:
+	if overrides != nil {
 		return b.withLastResort(overrides.all())
+	}
+	return b.unsharedRouteHosts(r)
+}
+
+// unsharedRouteHosts is like routeHosts, but does not start from the common scope's list.
+func (b *Builder) unsharedRouteHosts(r routeName) []virtualHost {
+	switch {
 	case r.sniffed && r.port != 0:
 		return b.sniffedHosts(r)
 	case r.sniffed:

@@ -42,7 +42,7 @@ func TestRouteBytesAddUp(t *testing.T) {
 					if !ok {
 						continue
 					}
-					whole := b.routeConfiguration(name, b.routeHosts(r))
+					whole := b.routeConfiguration(name, b.unsharedRouteHosts(r))
 					if patches := b.patcher.For(p); patches.ChangeRoutes(networking.EnvoyFilter_SIDECAR_OUTBOUND) {
 						continue // built whole anyway
 					}

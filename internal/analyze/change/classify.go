@@ -82,6 +82,7 @@ var outcomeRules = []func(*classifier, *verdict){
 	(*classifier).checkRedirect,
 	(*classifier).checkProtocol,
 	(*classifier).checkProtection,
+	(*classifier).checkServerFirst,
 	(*classifier).checkHandling,
 	(*classifier).checkRemovedFilters,
 	(*classifier).noteRateLimits,

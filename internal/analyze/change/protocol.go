@@ -80,6 +80,23 @@ func (c *classifier) checkNamedProtocol(v *verdict) bool {
 	return true
 }
 
+// checkServerFirst turns a suspected stall into a failure of the clients whose URLs name a server-first protocol.
+func (c *classifier) checkServerFirst(v *verdict) {
+	if v.category != uncertain || v.Client.Kind != reach.Workload || v.After.Worst.Outcome.Reason != dataplane.ServerFirstStall {
+		return
+	}
+	waiting := v.Clients.Intersect(c.witnesses.WaitingForServer(v.Destination.Name(), v.Request.Port))
+	if waiting.Empty() {
+		return
+	}
+	v.Clients = waiting
+	v.category = broken
+	v.after = &result.Outcome{
+		Fate: dataplane.Rejected.String(), Judged: true, Share: 1, Reason: dataplane.ServerFirstStall,
+		Text: "the connection hangs during protocol detection (the client's URL names a server-first protocol)",
+	}
+}
+
 // isNamedAsHTTP reports whether some URL shows that a port serves plaintext HTTP, and none contradicts it.
 func (c *classifier) isNamedAsHTTP(port dataplane.Backend) bool {
 	named := c.witnesses.ByProtocol(port.Host, port.Port)

@@ -65,3 +65,13 @@ func stallsPlaintext(pod *Pod, port int) bool {
 func (f *Flow) plaintextToSidecar() bool {
 	return f.Proxied && (f.Endpoint == nil || f.Endpoint.TLS == nil && !f.Endpoint.Tunnel.IsValid())
 }
+
+// IsServerFirstScheme reports whether the scheme of a URL names a server-first protocol.
+func IsServerFirstScheme(scheme string) bool {
+	for _, protocol := range serverFirstProtocols {
+		if slices.Contains(protocol.words, scheme) {
+			return true
+		}
+	}
+	return false
+}

@@ -224,3 +224,13 @@ func (w *Witnesses) ByProtocol(host string, port int) map[podtext.Protocol]reach
 	}
 	return clients
 }
+
+// WaitingForServer returns the clients whose URL for a port of a host names a server-first protocol, such as mysql://.
+func (w *Witnesses) WaitingForServer(host string, port int) (clients reach.Set) {
+	for _, d := range w.declared().byHost[ServiceHost(host)] {
+		if d.inHead && d.ProtocolOn(port) == podtext.Opaque && dataplane.IsServerFirstScheme(d.urlScheme) {
+			clients.Add(d.client)
+		}
+	}
+	return clients
+}

@@ -54,11 +54,13 @@ func excludedEntry(name string) string {
 func exclusionFor(d *render.Deployer, entries []string) Missing {
 	problem := reconciler.Describe(d.Controller) + " would read mesh-audit's own files as manifests, which can stop its deployments."
 	if d.Controller.Kind == reconciler.ArgoApplication {
-		return Missing{problem, fmt.Sprintf(`Add "{%s}" to directory.exclude in its source (%s).`, strings.Join(entries, ","), d.Controller.Source)}
+		return Missing{problem, fmt.Sprintf(`Add "{%s}" to directory.exclude in its source (%s).`,
+			strings.Join(entries, ","), d.Controller.Source)}
 	}
 	// The first pattern of a source replaces Flux's defaults, which exclude the files of CI systems.
-	return Missing{problem, fmt.Sprintf("Add these patterns to %s, one on each line: %s. If that file is new, it replaces Flux's default exclusions, "+
-		"so also add .github/, .gitlab/, .gitlab-ci.yml and .sops.yaml.", d.Root.Dir.Join(".sourceignore"), strings.Join(entries, ", "))}
+	return Missing{problem, fmt.Sprintf("Add these patterns to %s, one on each line: %s. "+
+		"If that file is new, it replaces Flux's default exclusions, so also add .github/, .gitlab/, .gitlab-ci.yml and .sops.yaml.",
+		d.Root.Dir.Join(".sourceignore"), strings.Join(entries, ", "))}
 }
 
 // exclusions checks the files that the settings of an environment name.
