@@ -28,10 +28,18 @@ func NewBallast() (blocks [16][]byte) {
 // minMemoryLimit is the memory, in bytes, below which the garbage collector keeps its default pace.
 const minMemoryLimit = 2560 << 20
 
+// memoryBudget, in bytes, keeps the process below 5 GB for as long as the live heap leaves some room for garbage.
+const memoryBudget = 4500 << 20
+
 // memoryLimit returns the soft limit for a live heap, in bytes. By default, Go lets the heap double between collections,
 // which a CI runner cannot afford for a large mesh. A fixed limit would make the collector run constantly on a larger one.
 func memoryLimit(liveBytes int64) int64 {
-	return max(minMemoryLimit, liveBytes*8/5)
+	limit := max(minMemoryLimit, liveBytes*8/5)
+	fitsBudget := liveBytes*6/5 <= memoryBudget
+	if fitsBudget {
+		return min(limit, memoryBudget)
+	}
+	return limit
 }
 
 // LimitLargeHeaps applies memoryLimit until the context ends, unless the user has configured the garbage collector.
