@@ -60,7 +60,7 @@ func (c *classifier) checkProtocol(v *verdict) {
 
 // checkNamedProtocol believes the clients' URLs, and reports whether they decide a failure that the port's declarations would not.
 func (c *classifier) checkNamedProtocol(v *verdict) bool {
-	if v.Client.Kind != reach.Workload || v.category != broken && v.category != uncertain {
+	if v.Client.Kind == reach.GatewayClient || v.category != broken && v.category != uncertain {
 		return false
 	}
 	to := dataplane.Backend{Host: v.Destination.Name(), Port: v.Request.Port}
@@ -78,6 +78,19 @@ func (c *classifier) checkNamedProtocol(v *verdict) bool {
 	}
 	v.Clients = v.Clients.Intersect(senders)
 	return true
+}
+
+// fitsPort reports whether a client about which nothing is known might use a request's protocol.
+func (c *classifier) fitsPort(d *reach.Difference) bool {
+	scheme := d.Request.Scheme
+	switch {
+	case !d.Destination.Redeclared():
+		return true
+	case c.isNamedAsHTTP(dataplane.Backend{Host: d.Destination.Name(), Port: d.Request.Port}):
+		return scheme.IsHTTP() && !scheme.IsTLS()
+	}
+	before, after := d.Destination.Ports[reach.Base], d.Destination.Ports[reach.Head]
+	return plausible(scheme, after, before) || !before.Protocol.IsAuto() && plausible(scheme, before, after)
 }
 
 // checkServerFirst turns a suspected stall into a failure of the clients whose URLs name a server-first protocol.

@@ -92,11 +92,11 @@ func (s *standIns) findOutsiders() map[dependency.Client]*outsider {
 
 func (s *standIns) indexDestinations() map[string][]*reach.Destination {
 	byHost := map[string][]*reach.Destination{}
-	base := s.Networks[reach.Base].Mesh
+	base := s.dependencies[reach.Base] // a trial has its own mesh, but shares this index
 	for d := range s.MeshDestinations() {
 		hosts := []string{d.Name(), dependency.ServiceHost(d.Name())}
-		for _, view := range base.Views {
-			index := s.dependencies[reach.Base].Hosts(view)
+		for _, view := range base.Views() {
+			index := base.Hosts(view)
 			for _, svc := range view.ServicesByHost(d.Name()) {
 				hosts = append(hosts, index.LookUp(svc.ExternalName, svc.Namespace)...)
 			}
@@ -218,7 +218,7 @@ func (s *standIns) losesRequests(name dependency.Client, host string) bool {
 	return slices.ContainsFunc(s.clientsFor(name), func(client *reach.Client) bool {
 		key := standInRequest{client, host}
 		if _, known := s.results[key]; !known {
-			s.results[key] = s.trace(client, host)
+			s.results[key] = s.trace(name, client, host)
 		}
 		return s.results[key]
 	})
@@ -247,7 +247,8 @@ func (s *standIns) losesPassthrough(name dependency.Client, host string) bool {
 	return false
 }
 
-func (s *standIns) trace(client *reach.Client, host string) (isWorse bool) {
+func (s *standIns) trace(name dependency.Client, client *reach.Client, host string) (isWorse bool) {
+	sendsTCP := len(s.traffic.TCPPorts(host, []string{name.Namespace + "/" + name.Name, traffic.UnknownClient})) > 0
 	paths, hasAllPaths := s.traffic.Requests(host, []string{traffic.UnknownClient})
 	isReplayed := client.Kind == reach.AnonymousPod && hasAllPaths && len(paths) > 0 // see replayUnidentified
 	for _, d := range s.destinations()[host] {
@@ -256,7 +257,7 @@ func (s *standIns) trace(client *reach.Client, host string) (isWorse bool) {
 				slices.ContainsFunc(difference.Before.Paths, passesService(host))
 			wasReplayed := isReplayed && difference.After.Worst.Outcome.Reason == dataplane.DeniedByPolicy
 			if !isWorse && isRequest && !wasReplayed {
-				isWorse = s.isWorse(difference)
+				isWorse = s.isWorse(difference, sendsTCP)
 			}
 		})
 		if isWorse || err != nil {
@@ -267,10 +268,10 @@ func (s *standIns) trace(client *reach.Client, host string) (isWorse bool) {
 }
 
 // isWorse applies the rules for outcomes to the request of a stand-in.
-func (s *standIns) isWorse(d *reach.Difference) bool {
+func (s *standIns) isWorse(d *reach.Difference, sendsTCP bool) bool {
 	before, after := d.Before.Worst, d.After.Worst
 	if d.Client.Kind == reach.AnonymousPod {
-		return increased(d.Before.Failed(), d.After.Failed())
+		return increased(d.Before.Failed(), d.After.Failed()) && (sendsTCP || s.fitsPort(d))
 	}
 	// The real client has another identity, and the data shows that it gets through. It is affected if it no longer gets that far.
 	if d.Before.AlwaysFails() && isDenied(before) {

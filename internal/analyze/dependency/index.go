@@ -54,6 +54,9 @@ func New(m *mesh.Mesh, seen *traffic.Seen) *Index {
 	return x
 }
 
+// Views returns the views of the indexed mesh.
+func (x *Index) Views() []*mesh.View { return x.mesh.Views }
+
 // Hosts returns the hosts of one of the mesh's Views.
 func (x *Index) Hosts(view *mesh.View) *Hosts { return x.hosts[view]() }
 
