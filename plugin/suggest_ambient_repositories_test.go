@@ -170,7 +170,7 @@ func checkMigration(t *testing.T, repo *repotest.Repository, policies *teamPolic
 }
 
 func checkAmbientEnd(t *testing.T, m *mesh.Mesh, first, last repotest.Objects, report string) {
-	if !strings.Contains(report, "\nDONE:") {
+	if !strings.HasPrefix(report, "DONE:") {
 		t.Errorf("the plan did not reach its end:\n%s", report)
 	}
 	for i := range m.Snapshot.Pods {

@@ -263,7 +263,9 @@ func (s *survey) addTemplates(byKey map[snapshot.Key]*workload) {
 		w.manager = row.Owner.Kind
 		w.mentions = cmp.Or(row.Mentions, w.mentions)
 		w.templateDigest = row.Written
-		w.selectedLabels = row.SelectedIstioLabels
+		if w.ref.Kind == row.Kind { // a controller replaces its ReplicaSet, with the selector, when the template changes
+			w.selectedLabels = row.SelectedIstioLabels
+		}
 		w.hasManualRollout = row.ManualRollout
 		if row.Template != nil {
 			w.template = new(*row.Template)
