@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	networking "istio.io/api/networking/v1alpha3"
+
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
@@ -41,7 +43,7 @@ func PreferredService(services []*mesh.Service, port int) *mesh.Service {
 // registry indexes the host patterns of one control plane.
 type registry struct {
 	wildcards []*mesh.Service // longest host first
-	tcpRouted []string        // hosts of the VirtualServices that have TCP or TLS routes
+	tcpRoutes []tcpRoute
 
 	variablePrincipals bool   // a policy names a client with the placeholder of a variable
 	hosts              uint64 // digest of all hosts
@@ -51,7 +53,7 @@ func (n *Network) registry(view *mesh.View) *registry {
 	if known := n.registries[view]; known != nil {
 		return known
 	}
-	r := &registry{tcpRouted: tcpRoutedHosts(view)}
+	r := &registry{tcpRoutes: tcpRoutesOf(view)}
 	r.variablePrincipals = slices.ContainsFunc(namedClients(view, nil), clientPattern.hasVariable)
 	for _, svc := range view.Services {
 		r.hosts += maphash.String(seed, svc.Host)
@@ -73,13 +75,33 @@ func (r *registry) wildcardFor(host string) *mesh.Service {
 	return nil
 }
 
-func tcpRoutedHosts(view *mesh.View) (hosts []string) {
+// tcpRoute is a TCP or TLS route of a VirtualService.
+type tcpRoute struct {
+	hosts        []string
+	destinations []*networking.RouteDestination
+}
+
+func tcpRoutesOf(view *mesh.View) (routes []tcpRoute) {
 	for _, vs := range view.VirtualServices {
-		if len(vs.Spec.GetTcp())+len(vs.Spec.GetTls()) > 0 {
-			hosts = append(hosts, vs.Spec.GetHosts()...)
+		for _, route := range vs.Spec.GetTcp() {
+			routes = append(routes, tcpRoute{vs.Spec.GetHosts(), route.GetRoute()})
+		}
+		for _, route := range vs.Spec.GetTls() {
+			routes = append(routes, tcpRoute{vs.Spec.GetHosts(), route.GetRoute()})
 		}
 	}
-	return hosts
+	return routes
+}
+
+// hasTCPRouteTo reports whether a TCP or TLS route for a host leads to a backend, possibly through an ExternalName Service.
+func (n *Network) hasTCPRouteTo(client *Pod, host string, backend Backend) bool {
+	isBackend := func(d *networking.RouteDestination) bool {
+		names := n.namesOf(client, strings.ToLower(d.GetDestination().GetHost()), backend.Port)
+		return slices.ContainsFunc(names, func(name string) bool { return matchesAny(name, []string{backend.Host}) })
+	}
+	return slices.ContainsFunc(n.registry(client.view).tcpRoutes, func(route tcpRoute) bool {
+		return matchesAny(host, route.hosts) && slices.ContainsFunc(route.destinations, isBackend)
+	})
 }
 
 func matchesAny(host string, patterns []string) bool {
@@ -87,7 +109,9 @@ func matchesAny(host string, patterns []string) bool {
 }
 
 // HasTCPRoutes reports whether a VirtualService has TCP or TLS routes for a host.
-func HasTCPRoutes(view *mesh.View, host string) bool { return matchesAny(host, tcpRoutedHosts(view)) }
+func HasTCPRoutes(view *mesh.View, host string) bool {
+	return slices.ContainsFunc(tcpRoutesOf(view), func(route tcpRoute) bool { return matchesAny(host, route.hosts) })
+}
 
 // capturedByOtherHost reports whether a client's sidecar sent a connection to a different host,
 // although no route asks for that. A TCP service without an address captures its whole port.
@@ -96,7 +120,8 @@ func (n *Network) capturedByOtherHost(step *Step) bool {
 	if f.Via != calls.Outbound || !step.Envoy.Upstream.Connection || f.Request.Host == "" || literalAddress(f.Request.Host).IsValid() {
 		return false
 	}
-	backend, host, view := step.Backend(), strings.ToLower(f.Request.Host), f.At.view
+	backend := step.Backend()
+	host := strings.ToLower(f.Request.Host)
 	if backend.Host == "" || backend.Host == host || step.Envoy.Upstream.Endpoints[0].Address == f.Destination {
 		return false
 	}
@@ -106,7 +131,7 @@ func (n *Network) capturedByOtherHost(step *Step) bool {
 	server, _, _ := strings.Cut(step.Envoy.Upstream.Endpoints[0].Name, ":")
 	return !slices.ContainsFunc(n.namesOf(f.At, host, f.Request.Port), func(name string) bool {
 		return name == server || literalAddress(name).IsValid() || matchesAny(name, []string{backend.Host}) ||
-			matchesAny(name, n.registry(view).tcpRouted)
+			n.hasTCPRouteTo(f.At, name, backend)
 	})
 }
 

@@ -85,6 +85,12 @@ func TestHops(t *testing.T) {
 			external, shop + object("ServiceEntry", "shop/sql", "hosts: [sql.example.com]", "resolution: DNS",
 				"ports: [{name: tcp, number: 443, protocol: TCP}]"), dataplane.CapturedByOtherHost, 0,
 		},
+		"client sidecar: unrelated TCP route": {
+			external, shop + object("ServiceEntry", "shop/sql", "hosts: [sql.example.com]", "resolution: DNS",
+				"ports: [{name: tcp, number: 443, protocol: TCP}]") +
+				object("VirtualService", "shop/other", "hosts: ['*.com', '*.org']", "tcp: [{match: [{port: 9}], route: [{destination: {host: db}}]}]"),
+			dataplane.CapturedByOtherHost, 0,
+		},
 		"gateway: loop":          {public, edit("{host: cart}", "{host: ingress.edge.svc.cluster.local}"), dataplane.RoutingLoop, 431},
 		"server sidecar: policy": {public, shop + object("AuthorizationPolicy", "shop/deny"), dataplane.DeniedByPolicy, 403},
 		"server sidecar: mTLS":   {job, shop + object("PeerAuthentication", "shop/all", "mtls: {mode: STRICT}"), dataplane.NoFilterChain, 0},
