@@ -68,13 +68,13 @@ func (b *Builder) rebuildOwnHosts(o *hostOverrides, port int) bool {
 	if names.lost {
 		current.lost[port] = true
 	} else {
-		o.keepUnchanged(current.scope)
+		b.keepUnchanged(o, current.scope)
 	}
 	return true
 }
 
 // keepUnchanged takes back the replacements that at most add short names, such as that for a namespace's own HTTPRoute.
-func (o *hostOverrides) keepUnchanged(s *scope.Scope) {
+func (b *Builder) keepUnchanged(o *hostOverrides, s *scope.Scope) {
 	o.removed = slices.DeleteFunc(o.removed, func(position int) bool {
 		usual := o.common.hosts[position]
 		i, found := slices.BinarySearchFunc(o.added, usual, compareHosts)
@@ -83,6 +83,10 @@ func (o *hostOverrides) keepUnchanged(s *scope.Scope) {
 		}
 		if usual.service != nil && slices.Contains(s.Overrides().Services, usual.service.Host) {
 			return false // its bytes can be charged to another service
+		}
+		usualCost := o.common.resource.Contributions[o.common.offsets[position]:o.common.offsets[position+1]]
+		if !slices.Equal(usualCost, b.hostContributions(o.added[i:i+1])) {
+			return false // a DestinationRule changes the default route that its routes replace
 		}
 		o.added = slices.Delete(o.added, i, i+1)
 		return true
