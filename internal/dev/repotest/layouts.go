@@ -78,6 +78,9 @@ func (r *Repository) addEntryPoints() {
 			default:
 			}
 		}
+		if r.options.Layout == Charts { // whatever applies the Applications also applies the manifests beside them
+			r.deploy(environment, Root{Dir: dir})
+		}
 	}
 	r.Target = r.Dir
 	if r.chance(50) {
