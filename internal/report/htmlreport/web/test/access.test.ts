@@ -138,5 +138,7 @@ test("names with markup stay text", async (t) => {
 test("capacity simulate leads with the first line of its text", async (t) => {
   const args = ["capacity", "simulate", "lose=1", "--demo"];
   const page = await open(t, report("html", args));
-  assert.equal(await page.locator("h1").innerText(), report("text", args).split("\n")[0]);
+  const [header, summary] = report("text", args).split("\n");
+  assert.equal(header, "Mesh: demo shop");
+  assert.equal(await page.locator("h1").innerText(), summary);
 });
