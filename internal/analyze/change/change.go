@@ -215,13 +215,18 @@ func (a *Analysis) run(ctx context.Context, base, head Side, addContentChanges f
 	countEnrolled(d, a.networks[reach.Base], a.networks[reach.Head], a.selected)
 	err = addContentChanges()
 	a.warnLostFailover()
+	a.addCoverageGaps(d)
+	return err
+}
+
+// addCoverageGaps reports the edits whose effect no traced request shows.
+func (a *Analysis) addCoverageGaps(d *result.Diff) {
 	coverage.Account(&coverage.Comparison{
 		Diff: d, Base: a.networks[reach.Base], Head: a.networks[reach.Head],
 		Selects: func(pod *dataplane.Pod) bool {
 			return !idle.MayBeRetired(pod.Pod) && (a.selected == nil || a.selected.has(pod))
 		},
 	})
-	return err
 }
 
 func (a *Analysis) newNetwork(m *mesh.Mesh, computed *result.Audit) *dataplane.Network {

@@ -61,6 +61,8 @@ func (a *Analysis) tryWithEndpoints(ctx context.Context) error {
 	})
 	if err == nil && checksReadiness {
 		a.dependsOnReadiness, err = a.differsOnceReady(ctx, &trial, unready, findings, gaps)
+		hidesFailure := slices.ContainsFunc(findings, func(f *finding) bool { return movesToEmptyService(f, conditions) })
+		a.dependsOnReadiness = a.dependsOnReadiness || hidesFailure
 	}
 	if len(conditions) > 0 {
 		a.addHiddenFailures(findings, conditions)

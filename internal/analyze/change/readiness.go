@@ -68,12 +68,13 @@ func unreadyPods(current, ready *snapshot.Snapshot) (pods []*snapshot.Pod) {
 func isConnected(pod *snapshot.Pod) bool { return len(pod.IPs) > 0 && !pod.Terminating }
 
 // editsConcern reports whether the change edits the unready pods' own namespace or hosts, or the whole mesh.
-// Many checks other than tracing read such edits. A Sidecar matters only through the requests of its clients.
+// Many checks other than tracing read such edits. Sidecars, HTTP routes and security policies matter only through requests.
 func (a *Analysis) editsConcern(b *backends) bool {
 	isTraced := map[string]bool{} // by input
 	for _, in := range a.edits() {
 		ref := in.Ref()
-		isTraced[in.ID] = ref.Kind == "Sidecar" && a.options.check.OnlyRequests
+		affectsOnlyRequests := ref.Kind == "Sidecar" || edits.KeptBy[ref.Kind].Has(edits.Topology|edits.Routes)
+		isTraced[in.ID] = affectsOnlyRequests && a.options.check.OnlyRequests
 		isNear := b.namespaces[ref.Namespace] || ref.Namespace == ""
 		if isSetting(&in) || isNear && !isTraced[in.ID] && edits.KeptBy[ref.Kind] != edits.ByRoute {
 			return true
@@ -89,6 +90,20 @@ func (a *Analysis) editsConcern(b *backends) bool {
 	return false
 }
 
+// movesToEmptyService reports whether more requests go to a Service that has endpoints only in the trial.
+// They work there, but fail if the unready pods merely become ready.
+func movesToEmptyService(f *finding, conditions map[string]string) bool {
+	return slices.ContainsFunc(f.After.AnsweredBy, func(after result.Answer) bool {
+		earlierShare := 0.0
+		for _, before := range f.Before.AnsweredBy {
+			if before.Service == after.Service && (after.Subset == "" || before.Subset == after.Subset) {
+				earlierShare += before.Weight
+			}
+		}
+		return conditions[after.Service] != "" && (earlierShare == 0 || after.Weight > earlierShare+reach.Epsilon)
+	})
+}
+
 // differsOnceReady reports whether a trial has other findings or gaps that can decide the check.
 func (a *Analysis) differsOnceReady(
 	ctx context.Context, trial *Analysis, b *backends, findings []*finding, gaps []result.Gap,
@@ -102,7 +117,12 @@ func (a *Analysis) differsOnceReady(
 		}
 		return sizes
 	}
-	if !maps.Equal(deciding(a.findings), deciding(findings)) || slices.ContainsFunc(gaps, func(g result.Gap) bool { return g.Blocking() }) {
+	report := *a.diff()
+	report.Gaps = gaps
+	report.Warnings = nil
+	trial.addCoverageGaps(&report)
+	isIncomplete := slices.ContainsFunc(report.Gaps, func(g result.Gap) bool { return g.Blocking() })
+	if isIncomplete || !maps.Equal(deciding(a.findings), deciding(findings)) {
 		return true, nil
 	}
 	if !a.options.check.Blocks(&result.CallChange{Fate: result.CallUnreachable, Declaration: &result.Declaration{}}) {

@@ -54,18 +54,24 @@ func TestOnlyChangesThatReachAnUnreadyPodDependOnIt(t *testing.T) {
 	pending := meshtest.Namespaces("c") + strings.Replace(meshtest.UnreadyPod("c/new", "''"), "Running", "Pending", 1)
 	private := meshtest.Object("VirtualService", "c/web", "hosts: [web.a.svc.cluster.local]", "exportTo: [.]",
 		"http: [{route: [{destination: {host: missing}}]}]")
+	const down = "down.b.svc.cluster.local"
+	idle := strings.Replace(meshtest.Workload{Name: "a/idle"}.String(), "replicas: 1", "replicas: 0", 1) + service("a/idle", "idle")
+	timeout := meshtest.Object("VirtualService", "b/down", "hosts: [down]", "http: [{route: [{destination: {host: down}}], timeout: 5s}]")
 	for name, test := range map[string]struct {
 		before, after string
 		depends       bool
 	}{
 		"harmless route elsewhere":           {after: route("web", "web")},
 		"broken route elsewhere":             {after: route("web", "missing")},
-		"route to the pod":                   {after: route("web", "down.b.svc.cluster.local"), depends: true},
-		"route away from the pod":            {before: route("web", "down.b.svc.cluster.local"), after: route("web", "missing"), depends: true},
+		"route to the pod":                   {after: route("web", down), depends: true},
+		"route away from the pod":            {before: route("web", down), after: route("web", "missing"), depends: true},
 		"harmless route of a pending client": {before: pending, after: pending + route("web", "web")},
 		"broken route of a pending client":   {before: pending, after: pending + private, depends: true},
 		"Sidecar that keeps it":              {before: sidecar("'*/*'"), after: sidecar("a/*, b/*")},
 		"Sidecar that drops it":              {before: sidecar("'*/*'"), after: sidecar("a/*"), depends: true},
+		"timeout for the pod":                {before: idle, after: idle + timeout},
+		"route to an idle Service instead":   {before: idle + route("web", down), after: idle + route("web", "idle"), depends: true},
+		"harmless policy for the mesh":       {after: meshtest.Object("AuthorizationPolicy", "istio-system/allow", "rules: [{}]")},
 		"policy for the pod":                 {after: meshtest.Object("AuthorizationPolicy", "b/deny"), depends: true},
 	} {
 		sides := meshtest.Load(t, base+test.before, base+test.after)
@@ -77,11 +83,22 @@ func TestOnlyChangesThatReachAnUnreadyPodDependOnIt(t *testing.T) {
 
 func TestReadinessHidesNoFailure(t *testing.T) {
 	meshtest.ShareShortLists(t)
-	sidecar := meshtest.Object("Sidecar", "red/default", "outboundTrafficPolicy: {mode: REGISTRY_ONLY}", "egress: [{hosts: [./*]}]")
+	reroute := func(to string) string { // blue/extra is unready, and green/extra is idle
+		return meshtest.Object("VirtualService", "blue/extra", "hosts: [extra]", "http: [{route: [{destination: {host: "+to+"}}]}]")
+	}
+	additions := []string{
+		meshtest.Object("Sidecar", "red/default", "outboundTrafficPolicy: {mode: REGISTRY_ONLY}", "egress: [{hosts: [./*]}]"),
+		meshtest.Object("AuthorizationPolicy", "blue/allow", "rules: [{from: [{source: {namespaces: [blue, red]}}]}]"),
+		meshtest.Object("PeerAuthentication", "istio-system/default", "mtls: {mode: STRICT}"),
+		reroute("extra"), reroute("missing"), reroute("extra.green.svc.cluster.local"),
+	}
 	independent := 0
 	for seed := range meshtest.Seeds(3, 30) {
 		meshes := meshtest.Teams(seed, 4)
-		sides := meshtest.Load(t, append(meshes, meshes[0]+sidecar)...)
+		for _, added := range additions {
+			meshes = append(meshes, meshes[0]+added)
+		}
+		sides := meshtest.Load(t, meshes...)
 		for edit, head := range sides[1:] {
 			got, depends := lostRequests(t, sides[0], head)
 			if depends {
