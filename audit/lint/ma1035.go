@@ -18,14 +18,15 @@ var originationFails = &Rule{
 		var probes []probe
 		originates := false
 		for _, view := range p.Mesh.Views {
+			probed := map[string]bool{} // by host
 			for _, rule := range view.DestinationRules {
-				if !originatesTLS(rule.Spec) {
+				host := view.ResolveHost(rule.Spec.GetHost(), rule.Namespace)
+				if !originatesTLS(rule.Spec) || probed[host] {
 					continue
 				}
 				originates = true
-				for _, svc := range view.ServicesByHost(view.ResolveHost(rule.Spec.GetHost(), rule.Namespace)) {
-					probes = append(probes, p.serviceProbes(view, svc)...)
-				}
+				probed[host] = true
+				probes = append(probes, p.serviceProbes(view, view.ServicesByHost(host)...)...)
 			}
 		}
 		if !originates {

@@ -89,25 +89,49 @@ func routeProbes(r probe, vs *mesh.VirtualService, yield func(probe) bool) bool 
 	return true
 }
 
-// serviceProbes returns a request to each port of a service, from one sidecar that imports it and through its waypoint.
-func (p *Pass) serviceProbes(view *mesh.View, svc *mesh.Service) (out []probe) {
-	for s, client := range p.scopes() {
-		if client.View != view || client.Kind != mesh.SidecarProxy {
-			continue
-		}
+// serviceProbes returns requests to each port of some services that have the same host. They pass through the services' waypoints,
+// and through one sidecar for each DestinationRule that applies to the port.
+func (p *Pass) serviceProbes(view *mesh.View, services ...*mesh.Service) (out []probe) {
+	type servicePort struct {
+		number int
+		scheme dataplane.Scheme
+	}
+	probed := map[servicePort]bool{}
+	for _, svc := range services {
 		for _, port := range svc.Ports {
-			if named(s.Resources.CDS, envoy.OutboundCluster(port.Number, "", svc.Host)) != nil {
-				out = append(out, probe{group: p.groups[s.ID][0], Request: dataplane.Request{
-					Source: p.Ways.Network().PodOf(client).Source(), Scheme: dataplane.SchemeOf(port.Protocol),
-					Host: strings.Replace(svc.Host, "*", calls.Anything, 1), Port: port.Number,
-				}})
+			key := servicePort{port.Number, dataplane.SchemeOf(port.Protocol)}
+			if !probed[key] {
+				probed[key] = true
+				out = append(out, p.sidecarProbes(view, svc.Host, port)...)
 			}
 		}
-		if len(out) > 0 {
-			break
-		}
+		out = append(out, p.waypointProbes(view, svc)...)
 	}
-	return append(out, p.waypointProbes(view, svc)...)
+	return out
+}
+
+func (p *Pass) sidecarProbes(view *mesh.View, host string, port mesh.Port) (out []probe) {
+	probed := map[string]bool{} // by DestinationRule
+	name := envoy.OutboundCluster(port.Number, "", host)
+	for s, client := range p.scopes() {
+		cluster := named(s.Resources.CDS, name)
+		if client.View != view || client.Kind != mesh.SidecarProxy || cluster == nil {
+			continue
+		}
+		rule := ""
+		if len(cluster.Parts) > 0 && cluster.Parts[0].Rule != nil {
+			rule = *cluster.Parts[0].Rule
+		}
+		if probed[rule] {
+			continue
+		}
+		probed[rule] = true
+		out = append(out, probe{group: p.groups[s.ID][0], Request: dataplane.Request{
+			Source: p.Ways.Network().PodOf(client).Source(), Scheme: dataplane.SchemeOf(port.Protocol),
+			Host: strings.Replace(host, "*", calls.Anything, 1), Port: port.Number,
+		}})
+	}
+	return out
 }
 
 // trace returns the paths of a probe. Its source is a pod of the mesh, so tracing cannot fail.
