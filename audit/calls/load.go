@@ -16,9 +16,9 @@ import (
 // loadCache holds the indexes that proxies share. In a mesh without Sidecars, all namespaces have
 // the same listeners, clusters and route configurations, apart from their overrides.
 type loadCache struct {
-	listeners, clusters map[uint64]partialProxy                // by the identities of the messages
+	listeners, clusters map[uint64]*Proxy                      // by the identities of the messages, which each value keeps alive
 	tables              map[*routev3.RouteConfiguration]*table // without overrides
-	identities          map[messageList]uint64
+	identities          xdslist.Recent
 	domains             map[tableShape]*exactDomains
 	decoded             map[*listenerv3.Listener]*listener
 
@@ -33,47 +33,25 @@ type tableShape struct {
 	hosts int
 }
 
-// messageList identifies a list of messages by its storage.
-type messageList struct {
-	first  any // the address of the first element
-	length int
-}
-
-type partialProxy struct {
-	*Proxy
-	messages Messages // keeps the addresses in the cache key from being reused
-}
-
 func newLoadCache() loadCache {
 	return loadCache{
-		listeners: map[uint64]partialProxy{}, clusters: map[uint64]partialProxy{},
-		tables: map[*routev3.RouteConfiguration]*table{}, identities: map[messageList]uint64{}, domains: map[tableShape]*exactDomains{},
+		listeners: map[uint64]*Proxy{}, clusters: map[uint64]*Proxy{},
+		tables: map[*routev3.RouteConfiguration]*table{}, domains: map[tableShape]*exactDomains{},
 		decoded: map[*listenerv3.Listener]*listener{}, similarRoutes: map[string]*xdslist.References[*hostList]{},
 	}
 }
-
-// minCachedList is the length from which hashing a list of messages costs more than a cache entry.
-const minCachedList = 64
 
 // hashMultiplier is the 64-bit FNV prime. It makes a sum of hashes depend on their order.
 const hashMultiplier = 1099511628211
 
 // identities returns a digest of the addresses of some messages.
-func identities[M any](cache *loadCache, messages []*M) (digest uint64) {
-	if len(messages) == 0 {
-		return 0
-	}
-	list := messageList{&messages[0], len(messages)}
-	if known, ok := cache.identities[list]; ok {
-		return known
-	}
-	for _, m := range messages {
-		digest = digest*hashMultiplier + maphash.Comparable(digestSeed, m)
-	}
-	if len(messages) >= minCachedList {
-		cache.identities[list] = digest
-	}
-	return digest
+func identities[M any](cache *loadCache, messages []*M) uint64 {
+	return xdslist.Cached(&cache.identities, messages, func(list []*M) (digest uint64) {
+		for _, m := range list {
+			digest = digest*hashMultiplier + maphash.Comparable(digestSeed, m)
+		}
+		return digest
+	})
 }
 
 // Load is like New, but the proxies of one Analyzer index and decode shared messages only once.
@@ -126,13 +104,13 @@ func (c *loadCache) tableOf(routes *routev3.RouteConfiguration) *table {
 
 func (a *Analyzer) loadListeners(key uint64, listeners []*listenerv3.Listener) *Proxy {
 	if known, ok := a.loaded.listeners[key]; ok {
-		return known.Proxy
+		return known
 	}
 	p := &Proxy{byAddress: make(map[netip.AddrPort]*listener, len(listeners)), listeners: make([]*listener, 0, len(listeners))}
 	for _, message := range listeners {
 		p.addListener(a.loadListener(message))
 	}
-	a.loaded.listeners[key] = partialProxy{Proxy: p}
+	a.loaded.listeners[key] = p
 	return p
 }
 
@@ -153,14 +131,14 @@ func (a *Analyzer) loadListener(message *listenerv3.Listener) *listener {
 
 func (c *loadCache) loadClusters(key uint64, m Messages) *Proxy {
 	if known, ok := c.clusters[key]; ok {
-		return known.Proxy
+		return known
 	}
 	p := &Proxy{
 		clusters:    indexSimilar(&c.similarClusters, m.Clusters, (*clusterv3.Cluster).GetName),
 		assignments: indexSimilar(&c.similarAssignments, m.Assignments, (*endpointv3.ClusterLoadAssignment).GetClusterName),
 		used:        map[string]*cluster{},
 	}
-	c.clusters[key] = partialProxy{p, m}
+	c.clusters[key] = p
 	return p
 }
 

@@ -68,6 +68,7 @@ func ListenerChainsFunc(
 		add(l.DefaultFilterChain, "default")
 	}
 	slices.SortStableFunc(list, func(x, y chainPart) int { return compareChainParts(&x.Part, &y.Part) })
+	parts, chains = slices.Grow(parts, len(list)), slices.Grow(chains, len(list))
 	for i := range list {
 		parts, chains = append(parts, list[i].Part), append(chains, list[i].chain)
 	}

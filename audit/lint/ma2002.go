@@ -89,7 +89,8 @@ func (p *Pass) routersOfHosts() map[string][]result.Ref {
 		domains       *string // scopes share the list
 		by            result.Ref
 	}
-	seen, seenLists := map[virtualHost]bool{}, map[xdslist.PartsKey]bool{}
+	seen := map[virtualHost]bool{}
+	var lists xdslist.SeenParts
 	out := map[string][]result.Ref{}
 	add := func(routes string, part *result.Part) {
 		if part.By.IsZero() || !p.isConfigured(part, routes) {
@@ -113,14 +114,8 @@ func (p *Pass) routersOfHosts() map[string][]result.Ref {
 			continue
 		}
 		for _, r := range s.Resources.RDS {
-			if list := xdslist.KeyOfParts(r); !seenLists[list] {
-				seenLists[list] = true
-				for _, part := range r.AllParts() {
-					add(r.Name, part)
-				}
-			}
-			for _, override := range r.Overrides {
-				add(r.Name, override.Part)
+			for _, part := range lists.Add(r) {
+				add(r.Name, part)
 			}
 		}
 	}

@@ -32,17 +32,15 @@ var serviceEntryShadowed = &Rule{
 // lostPort tells of proxies that see a ServiceEntry, and lack a port of it as they take
 // another one of the same host.
 func (p *Pass) lostPort(view *mesh.View, loser *mesh.Service, port mesh.Port) {
+	cluster := envoy.OutboundCluster(port.Number, "", loser.Host)
 	for s, at := range p.scopes() {
-		if at.View != view {
+		// Without a route to the missing cluster, requests pass through to their original address.
+		if at.View != view || named(s.Resources.CDS, cluster) != nil || !p.leadsTo(s, cluster) {
 			continue
 		}
 		taken := p.scoper(view).For(at).Service(loser.Host)
 		if taken == nil || taken.Ref == loser.Ref || taken.Port(port.Number) != nil {
 			continue
-		}
-		cluster := envoy.OutboundCluster(port.Number, "", loser.Host)
-		if !p.leadsTo(s, cluster) || named(s.Resources.CDS, cluster) != nil {
-			continue // calls pass to the address that they are for
 		}
 		why := p.turnedAway(at, []string{loser.Host}, func(r *result.Reason) bool { return r.Object == loser.Ref })
 		if why == nil || why.Word != "host-shadowed" {

@@ -15,6 +15,7 @@ type targetIndex struct {
 	ids      map[string]int
 	byScope  map[*result.Scope]*big.Int
 	byRoutes map[xdslist.PartsKey]*big.Int // overrides lead to the same destinations
+	hosts    xdslist.Segments[*result.Part, []int]
 }
 
 func (x *targetIndex) of(s *result.Scope) *big.Int {
@@ -28,29 +29,38 @@ func (x *targetIndex) of(s *result.Scope) *big.Int {
 	set := &big.Int{}
 	for _, r := range s.Resources.RDS {
 		if !xdslist.IsLong(r) {
-			x.add(set, r)
+			setBits(set, x.idsOf(xdslist.Parts(r)))
 			continue
 		}
 		key := xdslist.KeyOfParts(r)
 		if x.byRoutes[key] == nil {
 			x.byRoutes[key] = &big.Int{}
-			x.add(x.byRoutes[key], r)
+			for _, ids := range x.hosts.Of(r.SharedParts, x.idsOf) {
+				setBits(x.byRoutes[key], ids)
+			}
 		}
 		set.Or(set, x.byRoutes[key])
 	}
 	for _, r := range s.Resources.LDS {
-		x.add(set, r)
+		setBits(set, x.idsOf(xdslist.Parts(r)))
 	}
 	x.byScope[s] = set
 	return set
 }
 
-func (x *targetIndex) add(set *big.Int, r *result.Resource) {
-	for _, part := range r.AllParts() {
+func (x *targetIndex) idsOf(parts []*result.Part) (ids []int) {
+	for _, part := range parts {
 		for _, to := range part.To {
-			if id := x.id(strings.TrimPrefix(to, "cluster ")); set.Bit(id) == 0 {
-				set.SetBit(set, id, 1)
-			}
+			ids = append(ids, x.id(strings.TrimPrefix(to, "cluster ")))
+		}
+	}
+	return ids
+}
+
+func setBits(set *big.Int, ids []int) {
+	for _, id := range ids {
+		if set.Bit(id) == 0 {
+			set.SetBit(set, id, 1)
 		}
 	}
 }

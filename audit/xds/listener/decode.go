@@ -94,7 +94,7 @@ func (b *Builder) decodeListener(l *listenerv3.Listener, origins chainOrigins) (
 		parts[i].Fails = c.failures
 		out.objects.Add(b.objectsOf(c))
 	}
-	out.parts = slices.Clone(parts) // without spare capacity, because each namespace can have its own list
+	out.parts = parts
 	slices.Sort(out.extensions)
 	out.extensions = slices.Compact(out.extensions)
 	return out

@@ -30,7 +30,7 @@ type configCache struct {
 	builders map[*mesh.View]*configBuilder
 	envoys   map[any]*calls.Proxy                                 // by the key from source
 	fixed    map[xdslist.Key[*result.Resource]][]*result.Resource // the clusters of a list that belong to no service
-	lists    map[xdslist.Key[*result.Resource]]any                // see sharedMessages
+	lists    xdslist.Recent                                       // of messages; scopes can share them
 
 	reuse *endpointReuse // see Network.ReuseConfig; can be nil
 }
@@ -47,7 +47,6 @@ type workloadKey struct {
 
 func newConfigCache(audit *result.Audit) configCache {
 	c := configCache{builders: map[*mesh.View]*configBuilder{}, envoys: map[any]*calls.Proxy{}}
-	c.lists = map[xdslist.Key[*result.Resource]]any{}
 	if audit == nil || len(audit.Scopes) == 0 || len(messages[*clusterv3.Cluster](audit.Scopes[0].Resources.CDS)) == 0 {
 		return c
 	}
@@ -140,14 +139,7 @@ func (n *Network) Envoy(pod *Pod, via calls.Via) *calls.Proxy {
 	key, load := source(pod.proxy, inbound)
 	if n.configs.envoys[key] == nil {
 		resources := load()
-		n.configs.envoys[key] = n.NewEnvoy(pod.proxy, calls.Messages{
-			Listeners:   sharedMessages[*listenerv3.Listener](&n.configs, resources.LDS),
-			Routes:      messages[*routev3.RouteConfiguration](resources.RDS),
-			Clusters:    sharedMessages[*clusterv3.Cluster](&n.configs, resources.CDS),
-			Assignments: sharedMessages[*endpointv3.ClusterLoadAssignment](&n.configs, resources.EDS),
-			Extensions:  messages[*corev3.TypedExtensionConfig](resources.ECDS),
-			Overrides:   overridesOf(resources.RDS),
-		})
+		n.configs.envoys[key] = n.loadEnvoy(pod.proxy, func() calls.Messages { return n.configs.messagesOf(resources) })
 		n.configs.envoys[key].ClusterDigest = clusterDigests(resources.CDS, resources.EDS)
 	}
 	*cached = n.configs.envoys[key]
@@ -167,10 +159,15 @@ func (n *Network) SetEnvoy(proxy *mesh.Proxy, config *calls.Proxy) { n.PodOf(pro
 
 // NewEnvoy loads messages that were predicted for a proxy. They can be a part of its configuration.
 func (n *Network) NewEnvoy(proxy *mesh.Proxy, m calls.Messages) *calls.Proxy {
-	config := n.Analyzer.Load(m)
+	return n.loadEnvoy(proxy, func() calls.Messages { return m })
+}
+
+// loadEnvoy lists the messages again when it needs them. Keeping the lists would take memory for each namespace and service.
+func (n *Network) loadEnvoy(proxy *mesh.Proxy, list func() calls.Messages) *calls.Proxy {
+	config := n.Analyzer.Load(list())
 	config.Version = EnvoyVersion(proxy)
 	config.Deserted = func(cluster string) bool { return n.lacksEndpoints(proxy, cluster) }
-	n.rejections.byConfig[config] = sync.OnceValue(func() []*Rejection { return n.findRejections(proxy, m) })
+	n.rejections.byConfig[config] = sync.OnceValue(func() []*Rejection { return n.findRejections(proxy, list()) })
 	return config
 }
 
@@ -226,19 +223,14 @@ func overridesOf(routes []*result.Resource) map[string]map[int]*routev3.VirtualH
 	return byName
 }
 
-// minSharedList is the length from which a list of messages costs more than a cache entry.
-const minSharedList = 64
-
-// sharedMessages is like messages, but returns one read-only list for all scopes that share the resources.
-func sharedMessages[M any](c *configCache, resources []*result.Resource) []M {
-	if len(resources) < minSharedList {
-		return messages[M](resources)
+// messagesOf returns read-only lists.
+func (c *configCache) messagesOf(resources result.Resources) calls.Messages {
+	return calls.Messages{
+		Listeners:   xdslist.Cached(&c.lists, resources.LDS, messages[*listenerv3.Listener]),
+		Routes:      messages[*routev3.RouteConfiguration](resources.RDS),
+		Clusters:    xdslist.Cached(&c.lists, resources.CDS, messages[*clusterv3.Cluster]),
+		Assignments: xdslist.Cached(&c.lists, resources.EDS, messages[*endpointv3.ClusterLoadAssignment]),
+		Extensions:  messages[*corev3.TypedExtensionConfig](resources.ECDS),
+		Overrides:   overridesOf(resources.RDS),
 	}
-	key := xdslist.KeyOf(resources)
-	list, known := c.lists[key].([]M)
-	if !known {
-		list = slices.Clip(messages[M](resources))
-		c.lists[key] = list
-	}
-	return list
 }

@@ -42,7 +42,7 @@ func PreferredService(services []*mesh.Service, port int) *mesh.Service {
 
 // registry indexes the host patterns of one control plane.
 type registry struct {
-	wildcards []*mesh.Service // longest host first
+	wildcards map[string]*mesh.Service // the first service for each lowercase suffix
 	tcpRoutes []tcpRoute
 
 	variablePrincipals bool   // a policy names a client with the placeholder of a variable
@@ -53,22 +53,23 @@ func (n *Network) registry(view *mesh.View) *registry {
 	if known := n.registries[view]; known != nil {
 		return known
 	}
-	r := &registry{tcpRoutes: tcpRoutesOf(view)}
+	r := &registry{tcpRoutes: tcpRoutesOf(view), wildcards: map[string]*mesh.Service{}}
 	r.variablePrincipals = slices.ContainsFunc(namedClients(view, nil), clientPattern.hasVariable)
 	for _, svc := range view.Services {
 		r.hosts += maphash.String(seed, svc.Host)
-		if hostname.IsWildcard(svc.Host) {
-			r.wildcards = append(r.wildcards, svc)
+		suffix, isWildcard := strings.CutPrefix(strings.ToLower(svc.Host), "*")
+		if isWildcard && r.wildcards[suffix] == nil {
+			r.wildcards[suffix] = svc
 		}
 	}
-	slices.SortStableFunc(r.wildcards, func(a, b *mesh.Service) int { return len(b.Host) - len(a.Host) })
 	n.registries[view] = r
 	return r
 }
 
+// wildcardFor returns the service with the longest wildcard that matches a lowercase host, or nil.
 func (r *registry) wildcardFor(host string) *mesh.Service {
-	for _, svc := range r.wildcards {
-		if hostname.Within(host, strings.ToLower(svc.Host)) {
+	for start := range len(host) + 1 {
+		if svc := r.wildcards[host[start:]]; svc != nil {
 			return svc
 		}
 	}

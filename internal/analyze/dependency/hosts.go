@@ -24,6 +24,7 @@ type Hosts struct {
 	Destinations map[*mesh.VirtualService][]string
 	headless     map[string][]*mesh.Service // by namespace
 	peers        sync.Map                   // the results of HeadlessPeers
+	routes       sync.Map                   // the results of RoutesMatching
 }
 
 // NewHosts indexes the hosts of a revision.
@@ -74,8 +75,22 @@ func normalize(name string) string {
 	return strings.ToLower(strings.Trim(name, ".[]"))
 }
 
-// RoutesMatching returns the VirtualServices with a host that overlaps the given one.
+// RoutesMatching returns the VirtualServices with a host that overlaps the given one. The list is read-only.
 func (x *Hosts) RoutesMatching(host string) []*mesh.VirtualService {
+	return cached(&x.routes, host, x.findRoutesMatching)
+}
+
+func cached[K comparable, V any](cache *sync.Map, key K, find func(K) V) V {
+	stored, _ := cache.Load(key)
+	value, known := stored.(V)
+	if !known {
+		value = find(key)
+		cache.Store(key, value)
+	}
+	return value
+}
+
+func (x *Hosts) findRoutesMatching(host string) []*mesh.VirtualService {
 	candidates := slices.Concat(x.ByName[strings.ToLower(host)], x.Wildcards)
 	if hostname.IsWildcard(host) {
 		candidates = slices.Sorted(maps.Keys(x.RoutesFor))
@@ -112,13 +127,7 @@ func IsPlaceholder(svc *mesh.Service) bool { return svc.Entry != nil && svc.Entr
 // such as Kafka, learn the addresses of these pods from their first connection.
 // The list is read-only.
 func (x *Hosts) HeadlessPeers(svc *mesh.Service) []*mesh.Service {
-	cached, _ := x.peers.Load(svc)
-	peers, known := cached.([]*mesh.Service)
-	if !known {
-		peers = x.findHeadlessPeers(svc)
-		x.peers.Store(svc, peers)
-	}
-	return peers
+	return cached(&x.peers, svc, x.findHeadlessPeers)
 }
 
 func (x *Hosts) findHeadlessPeers(svc *mesh.Service) (peers []*mesh.Service) {

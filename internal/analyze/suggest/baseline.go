@@ -32,6 +32,7 @@ type baseline struct {
 
 	graphs     map[*scope.Scope]*routeGraph
 	routeSets  map[xdslist.Key[*mesh.VirtualService]]routeSet
+	routeIDs   map[*mesh.VirtualService]int
 	revisioned map[string]result.Ref // a resource for each value of the istio.io/rev label; built on first use
 	witnesses  *dependency.Witnesses // for clients whose own reports do not count; built on first use
 	witnessed  map[string]bool       // the hosts whose servers report all of those clients
@@ -47,6 +48,7 @@ func newBaseline(current *audit.Computation, home *mesh.Cluster, seen *traffic.S
 		indexes:      map[string]*dependency.Hosts{},
 		graphs:       map[*scope.Scope]*routeGraph{},
 		routeSets:    map[xdslist.Key[*mesh.VirtualService]]routeSet{},
+		routeIDs:     map[*mesh.VirtualService]int{},
 	}
 	b.base = b.newAuditedModel(current)
 	b.imports = b.dependencies.NewSidecarCheck(b.dependencies.Observations())

@@ -28,65 +28,11 @@ type comparison struct {
 	differences   []difference
 }
 
-// outboundIndex finds the clusters, endpoints and virtual hosts of a host, so that comparing
-// a workload's few hosts does not read its namespace's whole configuration.
-type outboundIndex struct {
-	*result.Resources
-	byHost map[string][]position
-}
-
-// position has the type of a resource, its index, and the index of a virtual host in it.
-type position [3]int
-
-const (
-	inCDS = iota
-	inEDS
-	inRDS
-)
-
-// indexOf caches one index, because the drafts of a namespace are consecutive.
-func (v *verifier) indexOf(config *result.Resources) *outboundIndex {
-	x := &v.outbound
-	if x.Resources == config || x.Resources != nil && sameLayout(x.Resources, config) {
-		x.Resources = config
-		return x
-	}
-	x.Resources, x.byHost = config, make(map[string][]position, len(config.CDS))
-	for kind, list := range [][]*result.Resource{inCDS: config.CDS, inEDS: config.EDS} {
-		for i, r := range list {
-			host := clusterHost(r)
-			x.byHost[host] = append(x.byHost[host], position{kind, i})
-		}
-	}
-	for i, r := range config.RDS {
-		for j, part := range r.AllParts() {
-			for _, host := range slices.Compact(append(targetHosts(part), virtualHostName(part))) {
-				x.byHost[host] = append(x.byHost[host], position{inRDS, i, j})
-			}
-		}
-	}
-	return x
-}
-
-// sameLayout reports whether two configurations have each host at the same positions, as namespaces without a Sidecar do.
-func sameLayout(a, b *result.Resources) bool {
-	sameHosts := func(x, y *result.Part) bool {
-		return x.Name == y.Name && x.Service == y.Service && slices.Equal(x.To, y.To)
-	}
-	return slices.Equal(a.CDS, b.CDS) && slices.Equal(a.EDS, b.EDS) &&
-		slices.EqualFunc(a.RDS, b.RDS, func(x, y *result.Resource) bool { return xdslist.EqualParts(x, y, sameHosts) })
-}
-
 // compareOutbound compares the clusters, endpoints, virtual hosts and filter chains of the needed hosts by content digest.
 // Equal digests imply equal handling of every request. The candidates include all needed and observed hosts.
-func compareOutbound(before *outboundIndex, after *result.Resources, candidates needs, needed, observed func(string) bool) *comparison {
-	c := &comparison{before: before.Resources, after: after, needed: needed, observed: observed, usedRoutes: map[string]bool{}}
-	positions := slices.Clone(before.byHost[""])
-	for host := range candidates {
-		positions = append(positions, before.byHost[host]...)
-	}
-	slices.SortFunc(positions, func(a, b position) int { return slices.Compare(a[:], b[:]) })
-	for _, at := range slices.Compact(positions) {
+func (v *verifier) compareOutbound(before, after *result.Resources, candidates needs, needed, observed func(string) bool) *comparison {
+	c := &comparison{before: before, after: after, needed: needed, observed: observed, usedRoutes: map[string]bool{}}
+	for _, at := range v.outbound.positions(before, candidates) {
 		switch i := at[1]; at[0] {
 		case inCDS:
 			c.cluster("cluster ", before.CDS[i], after.CDS)

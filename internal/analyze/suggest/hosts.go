@@ -110,7 +110,7 @@ func (l *hostList) addHosts(x *dependency.Hosts, from *importedServices, hosts n
 	}
 	for _, host := range sortedKeys(routed) {
 		for _, vs := range x.RoutesMatching(host) {
-			if from.routes.Has(vs) {
+			if from.routes.has(vs) {
 				l.addRoutes(vs, host)
 			}
 		}
@@ -345,7 +345,7 @@ type importedServices struct {
 // importedBy caches one index, because consecutive drafts mostly narrow the same listener.
 func (dr *drafter) importedBy(listener *scope.EgressListener) *importedServices {
 	if dr.imported == nil || dr.imported.EgressListener != listener {
-		x := &importedServices{listener, map[string][]int{}, map[string][]int{}, dr.importedRoutes(listener)}
+		x := &importedServices{listener, make(map[string][]int, len(listener.Services)), map[string][]int{}, dr.importedRoutes(listener)}
 		for i, svc := range listener.Services {
 			x.byHost[svc.Host] = append(x.byHost[svc.Host], i)
 			x.byNamespace[svc.Namespace] = append(x.byNamespace[svc.Namespace], i)

@@ -148,15 +148,21 @@ func (dr *drafter) omittedServices(drafts []*draft) LevelSummary {
 	for _, cost := range dr.current.Audit.Services {
 		costs[entry{cost.Namespace, cost.Host}] = cost.Bytes
 	}
-	var imported map[entry]int64
+	var imported map[string]int64
 	for i, d := range drafts {
 		if i == 0 || drafts[i-1].target != d.target && !slices.Equal(drafts[i-1].target.scopes[0].Services, d.target.scopes[0].Services) {
-			imported = costsByEntry(d.target.scopes[0], costs)
+			imported = costsByNamespace(d.target.scopes[0], costs)
 		}
-		saved := imported[entry{"*", "*"}]
+		saved := imported["*"]
 		list := hostList{namespace: d.target.namespace}
 		for _, h := range d.hosts {
-			saved -= imported[list.parse(h.Host)]
+			kept := list.parse(h.Host)
+			svc := d.target.scopes[0].Service(kept.host)
+			if kept.host == "*" {
+				saved -= imported[kept.namespace]
+			} else if svc != nil && (kept.namespace == "*" || kept.namespace == svc.Namespace) {
+				saved -= costs[entry{svc.Namespace, svc.Host}]
+			}
 		}
 		for _, c := range d.clients {
 			summary.SavedBytes += max(saved, 0) * int64(len(c.proxies))
@@ -168,14 +174,13 @@ func (dr *drafter) omittedServices(drafts []*draft) LevelSummary {
 	return summary
 }
 
-// costsByEntry returns the bytes of a scope that each form of egress host would keep.
-func costsByEntry(s *scope.Scope, costs map[entry]int64) map[entry]int64 {
-	kept := map[entry]int64{}
+// costsByNamespace returns the bytes of a scope's services in each namespace. The key "*" has their sum.
+func costsByNamespace(s *scope.Scope, costs map[entry]int64) map[string]int64 {
+	sums := map[string]int64{}
 	for _, svc := range s.Services {
-		own := entry{svc.Namespace, svc.Host}
-		for _, e := range []entry{own, {"*", svc.Host}, {svc.Namespace, "*"}, {"*", "*"}} {
-			kept[e] += costs[own]
-		}
+		bytes := costs[entry{svc.Namespace, svc.Host}]
+		sums[svc.Namespace] += bytes
+		sums["*"] += bytes
 	}
-	return kept
+	return sums
 }

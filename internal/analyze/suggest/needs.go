@@ -4,12 +4,11 @@ import (
 	"slices"
 	"strings"
 
-	"k8s.io/apimachinery/pkg/util/sets"
-
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
@@ -60,7 +59,16 @@ func (b *baseline) needsFrom(t *target, sources, declaring []*hostEvidence) need
 	return out
 }
 
-type routeSet = sets.Set[*mesh.VirtualService]
+// routeSet is a bit set, because each namespace can have its own list of all VirtualServices.
+type routeSet struct {
+	ids     map[*mesh.VirtualService]int // shared by all sets
+	members reach.Set
+}
+
+func (s routeSet) has(vs *mesh.VirtualService) bool {
+	id, known := s.ids[vs]
+	return known && s.members.Has(id)
+}
 
 // routeGraph connects hosts through the routes and aliases that a scope imports.
 type routeGraph struct {
@@ -84,14 +92,24 @@ func (b *baseline) routeGraph(s *scope.Scope) *routeGraph {
 // importedRoutes returns the VirtualServices of a listener as a set. Namespaces without a Sidecar mostly share one list.
 func (b *baseline) importedRoutes(l *scope.EgressListener) routeSet {
 	key := xdslist.KeyOf(l.VirtualServices)
-	if b.routeSets[key] == nil {
-		b.routeSets[key] = sets.New(l.VirtualServices...)
+	if known, isCached := b.routeSets[key]; isCached {
+		return known
 	}
-	return b.routeSets[key]
+	set := routeSet{ids: b.routeIDs}
+	for _, vs := range l.VirtualServices {
+		id, known := set.ids[vs]
+		if !known {
+			id = len(set.ids)
+			set.ids[vs] = id
+		}
+		set.members.Add(id)
+	}
+	b.routeSets[key] = set
+	return set
 }
 
 func (g *routeGraph) imports(vs *mesh.VirtualService) bool {
-	return slices.ContainsFunc(g.imported, func(routes routeSet) bool { return routes.Has(vs) })
+	return slices.ContainsFunc(g.imported, func(routes routeSet) bool { return routes.has(vs) })
 }
 
 // addEntryPoints adds every host through which a client can reach the destination. Istio's
@@ -151,7 +169,7 @@ func (g *routeGraph) addDependencies(n needs) {
 		}
 		// A wildcard ServiceEntry serves the ports, or namespaces, that an exact host does not.
 		for _, wildcard := range g.Wildcards {
-			if g.scope.Service(wildcard) != nil && g.NamespaceOf(host) == "" && hostname.Within(host, wildcard) {
+			if hostname.Within(host, wildcard) && g.NamespaceOf(host) == "" && g.scope.Service(wildcard) != nil {
 				add(wildcard, "matches "+host)
 			}
 		}

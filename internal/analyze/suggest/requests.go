@@ -15,8 +15,8 @@ type verifier struct {
 	*invocation
 	*evidence
 	unproxied      map[string][]string // the observed hosts of clients without an Envoy, by "namespace/workload"
-	outbound       outboundIndex       // see indexOf
-	changedNetwork *dataplane.Network  // see networkAfter
+	outbound       outboundIndex
+	changedNetwork *dataplane.Network // see networkAfter
 }
 
 func newVerifier(r *invocation, ev *evidence) *verifier {

@@ -133,7 +133,7 @@ func (v *verifier) compareSidecars(d *draft, m *model) ([]difference, *result.Re
 		}
 		compared[key] = true
 		s := v.base.scopeOf(proxy)
-		c := compareOutbound(v.indexOf(was.outbound), is.outbound, required, func(host string) bool {
+		c := v.compareOutbound(was.outbound, is.outbound, required, func(host string) bool {
 			if !added.has(host) {
 				return required.has(host)
 			}
@@ -161,7 +161,7 @@ func (v *verifier) compareGateways(gateways []*client, m *model) string {
 			was, is := before.outbound, after[i].outbound
 			changed := cmp.Or(firstChanged(was.LDS, is.LDS), firstChanged(was.RDS, is.RDS))
 			needed := gatewayNeeds(c, was)
-			differences := compareOutbound(v.indexOf(was), is, needed, needed.has, needed.has).differences
+			differences := v.compareOutbound(was, is, needed, needed.has, needed.has).differences
 			differences = v.withoutUnusedClusters(differences, c, was)
 			if len(differences) > 0 {
 				changed = differences[0].resource

@@ -95,3 +95,23 @@ func (r *References[V]) Add(length int, reference V) {
 		r.recent = slices.Insert(r.recent[:min(len(r.recent), maxReferences-1)], 0, reference)
 	}
 }
+
+// Recent caches a value for the long lists that were used last. It frees the others, because each namespace can have its own.
+// The zero value is ready to use.
+type Recent struct {
+	lists References[recentList]
+}
+
+type recentList struct{ key, value any }
+
+// Cached returns compute(list). The function must be the same in all calls for one list, and the list must not change.
+func Cached[E, V any](r *Recent, list []E, compute func([]E) V) V {
+	key := KeyOf(list)
+	known, _ := r.lists.Find(len(list), func(other recentList) bool { return other.key == key })
+	value, isCached := known.value.(V)
+	if !isCached {
+		value = compute(list)
+		r.lists.Add(len(list), recentList{key, value})
+	}
+	return value
+}

@@ -121,3 +121,26 @@ func virtualHostsNamed(r *result.Resource, names []string) (parts []*result.Part
 	}
 	return parts
 }
+
+// SeenParts omits most parts of a resource that an earlier one of the same name had. The zero value is ready to use.
+type SeenParts struct {
+	byName map[string]*Seen[*result.Part]
+}
+
+// Add returns the new parts of a resource, and possibly others. They can include a shared part that the resource overrides.
+func (s *SeenParts) Add(r *result.Resource) []*result.Part {
+	if isShort(len(r.SharedParts)) {
+		return Parts(r)
+	}
+	if s.byName == nil {
+		s.byName = map[string]*Seen[*result.Part]{}
+	}
+	if s.byName[r.Name] == nil {
+		s.byName[r.Name] = &Seen[*result.Part]{}
+	}
+	parts := s.byName[r.Name].Add(r.SharedParts)
+	for _, override := range r.Overrides {
+		parts = append(parts, override.Part)
+	}
+	return parts
+}

@@ -95,3 +95,24 @@ func TestPairsOmitOnlyEqualResources(t *testing.T) {
 		}
 	}
 }
+
+func TestRecentKeepsOnlyTheLastLists(t *testing.T) {
+	var recent xdslist.Recent
+	computed := 0
+	length := func(list []int) int {
+		computed++
+		return len(list)
+	}
+	const long, others = 1000, 50
+	shared, first := make([]int, long), make([]int, long)
+	xdslist.Cached(&recent, first, length)
+	for i := range others {
+		if xdslist.Cached(&recent, shared, length) != long || xdslist.Cached(&recent, shared[:long-1-i], length) != long-1-i {
+			t.Fatal("got the value of another list")
+		}
+	}
+	xdslist.Cached(&recent, first, length)
+	if want := 2 + 1 + others; computed != want {
+		t.Errorf("computed %d values, want %d: the first list twice, and all others once", computed, want)
+	}
+}
