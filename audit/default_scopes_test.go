@@ -94,6 +94,16 @@ func TestDefaultScopesEqualCompleteBuilds(t *testing.T) {
 	}
 }
 
+func TestShortNameOfTLSAliasStaysInItsNamespace(t *testing.T) {
+	text := meshtest.Object("Service", "b/bank", "type: ExternalName", "externalName: api.bank.example") +
+		meshtest.Object("ServiceEntry", "a/bank", "hosts: [api.bank.example]", "resolution: DNS",
+			"ports: [{name: tls, number: 443, protocol: TLS}]")
+	for _, namespace := range []string{"a", "b", "c"} {
+		text += meshtest.Namespaces(namespace) + meshtest.Workload{Name: namespace + "/web"}.String()
+	}
+	checkDefaultScopes(t, compute(t, meshtest.Load(t, text)[0], audit.Options{SharedRoutes: true}), false)
+}
+
 func TestDefaultScopesKeepTheirCosts(t *testing.T) {
 	totals := func(snap *snapshot.Snapshot, o audit.Options, shared bool) []any {
 		defer func(usual int) { xdslist.SegmentLength = usual }(xdslist.SegmentLength)
