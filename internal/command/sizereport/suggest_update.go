@@ -60,9 +60,12 @@ func printLeftovers(p *textui.Printer, u *delivery.Update) {
 	for _, namespace := range slices.Sorted(maps.Keys(resources)) {
 		commands = append(commands, "kubectl delete -n "+shell.Join(namespace)+" "+shell.Join(resources[namespace]...))
 	}
+	text := slices.Min(reasons)
+	if text != slices.Max(reasons) {
+		text += ", and other new resources are not pruned either"
+	}
 	printStep(p, textui.Note{
-		Text: textui.Examples(slices.Compact(slices.Sorted(slices.Values(reasons))), 1) +
-			". If you revert this commit, also delete what it adds:",
+		Text: text + ". If you revert this commit, also delete what it adds:",
 		Code: strings.Join(commands, "\n"),
 	})
 }
