@@ -66,7 +66,8 @@ func (g *global) rejectArguments(err error, args []string) error {
 	if err == nil {
 		return nil
 	}
-	if len(args) == 1 && isNamespace(args[0]) && g.command.Flag("only-namespace") != nil && !g.command.HasSubCommands() {
+	mayBeNamespace := len(args) == 1 && isNamespace(args[0])
+	if mayBeNamespace && g.command.Flag("only-namespace") != nil && !g.command.HasSubCommands() {
 		err = fmt.Errorf("%w\nIf %s is a namespace, use %s %[2]s", err, args[0], g.namespaceFlag())
 	}
 	return g.withArgumentHint(err, nil, args...)

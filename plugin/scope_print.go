@@ -69,7 +69,8 @@ func (o *scopeOptions) print(g *global, computed *audit.Computation, snap *snaps
 			Type: o.xdsType, Host: o.host, Absent: absent, Wide: table.Wide, All: o.all, Color: table.Color, Width: table.Width,
 		}
 		if o.xdsType+o.host == "" && !table.Wide && !o.all {
-			if options.Summary = a.Costs; len(a.Proxies) > 1 {
+			options.Summary = a.Costs
+			if len(a.Proxies) > 1 {
 				options.Summary = audit.Costs(computed.Mesh(), audit.Selection{Cluster: p.Cluster, Namespace: p.Namespace, Pod: p.Name})
 			}
 		}

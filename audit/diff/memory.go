@@ -33,7 +33,8 @@ func compareMemory(base, head *result.Audit) (out result.MemoryChange) {
 	for i := range head.Proxies {
 		p := &head.Proxies[i]
 		growth := result.Growth{Base: before[key(head, p)], Head: p.Memory.StartBytes}
-		if p.Memory.UnpricedFilters && growth.Base > 0 && !p.Idle && !wasUnpriced[key(head, p)] {
+		wasPriced := growth.Base > 0 && !wasUnpriced[key(head, p)]
+		if p.Memory.UnpricedFilters && wasPriced && !p.Idle {
 			out.NewlyUnpriced++
 		}
 		if growth.Base == 0 || growth.Percent() <= out.MostPercent.Bytes.Percent() && growth.Delta() <= out.MostBytes.Bytes.Delta() {

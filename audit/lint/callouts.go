@@ -25,7 +25,8 @@ func (p *Pass) missingCallouts() (list []*missingCallout) {
 	for g, proxy := range p.ofKind(result.Sidecar, result.Router, result.Waypoint) {
 		for _, c := range network.Callouts().OfFilters(proxy) {
 			hasCluster := named(p.Audit.ScopeByID(g.Scope).Resources.CDS, c.Cluster) != nil || named(g.Resources.CDS, c.Cluster) != nil
-			if hasCluster || c.InBootstrap() || c.Host == "" && network.HasClusterFor(network.PodOf(proxy), c) || !network.Uses(proxy, c) {
+			isDefined := hasCluster || c.InBootstrap() || c.Host == "" && network.HasClusterFor(network.PodOf(proxy), c)
+			if isDefined || !network.Uses(proxy, c) {
 				continue
 			}
 			if byCallout[c] == nil {

@@ -126,8 +126,9 @@ func outcomeOf(after *Pass, gone *finding, count int, rules []*Rule) outcome {
 	hostRules := []*Rule{sidecarCutsUsedHost, sidecarOmitsNamedHost} // even their warnings mean that a client loses a host
 	for _, rule := range slices.Concat([]*Rule{own}, hostRules, rules) {
 		losesHost := slices.Contains(hostRules, rule)
-		if rule != own && !losesHost && (rule == alwaysFails || rule.Severity != result.SeverityError && !strings.HasPrefix(rule.ID, "MA1")) {
-			continue // it reports no errors
+		reportsNoErrors := rule == alwaysFails || rule.Severity != result.SeverityError && !strings.HasPrefix(rule.ID, "MA1")
+		if rule != own && !losesHost && reportsNoErrors {
+			continue
 		}
 		all, counts := after.countAt(rule), map[findingPlace]int{}
 		for _, f := range after.findingsOf(rule) {

@@ -66,7 +66,8 @@ type chainKey struct {
 
 // sharedChain builds the filter chain for a service's server name once. It returns nil for other chains.
 func (o *outboundBuilder) sharedChain(c *chain, port int) *listenerv3.FilterChain {
-	if c.key == "" || len(c.sni) != 1 || len(c.cidrs) > 0 || c.matchesAll() {
+	matchesOneName := len(c.sni) == 1 && len(c.cidrs) == 0 && !c.matchesAll()
+	if c.key == "" || !matchesOneName {
 		return nil
 	}
 	memo, key := &o.listeners, chainKey{o.shapeID, c.key, c.sni[0], port}

@@ -53,7 +53,9 @@ func (b *Builder) hostsInCommon(r routeName) *hostOverrides {
 	current := &b.routes.current
 	namespace, suffix, _ := strings.Cut(current.proxy.Domain, ".svc.")
 	hasShortNames := namespace != "" && suffix != ""
-	if !hasShortNames || r.port == 0 || r.sniffed || current.alike == nil || current.scope.Overrides().Common == nil {
+	isWholePort := r.port != 0 && !r.sniffed
+	hasCommonScope := current.alike != nil && current.scope.Overrides().Common != nil
+	if !hasShortNames || !isWholePort || !hasCommonScope {
 		return nil
 	}
 	if known, isBuilt := current.overrides[r.name]; isBuilt {

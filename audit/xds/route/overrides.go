@@ -78,7 +78,8 @@ func (b *Builder) keepUnchanged(o *hostOverrides, s *scope.Scope) {
 	o.removed = slices.DeleteFunc(o.removed, func(position int) bool {
 		usual := o.common.hosts[position]
 		i, found := slices.BinarySearchFunc(o.added, usual, compareHosts)
-		if !found || o.added[i].routes != usual.routes || o.added[i].service != usual.service || o.added[i].by != usual.by {
+		hasSameRoutes := found && o.added[i].routes == usual.routes && o.added[i].service == usual.service && o.added[i].by == usual.by
+		if !hasSameRoutes {
 			return false
 		}
 		if usual.service != nil && slices.Contains(s.Overrides().Services, usual.service.Host) {
@@ -126,7 +127,8 @@ func (b *Builder) addShortNames(o *hostOverrides, port int, namespace string) bo
 			if !isShortName && (!isTaken || owner != position) {
 				continue // the virtual host lacks this domain in every namespace
 			}
-			if isShortName && isTaken || o.claimed[id] || own.exact[i] >= 0 && c.known[own.exact[i]] {
+			isServiceName := own.exact[i] >= 0 && c.known[own.exact[i]]
+			if isShortName && isTaken || o.claimed[id] || isServiceName {
 				return false
 			}
 			o.claimed[id] = true
@@ -168,7 +170,8 @@ func (b *Builder) hostWithDomain(o *hostOverrides, domain string) *virtualHost {
 	id := b.routes.names.id(strings.ToLower(domain))
 	if !o.claimed[id] {
 		position, isTaken := o.common.taken[id]
-		if isTaken && position < len(o.common.hosts) && !o.removes(position) && slices.Contains(o.common.hosts[position].domains, domain) {
+		remains := isTaken && position < len(o.common.hosts) && !o.removes(position)
+		if remains && slices.Contains(o.common.hosts[position].domains, domain) {
 			return &o.common.hosts[position]
 		}
 		return nil

@@ -66,8 +66,8 @@ func (b *backends) addPod(n *dataplane.Network, pod *snapshot.Pod) {
 func connectedReplica(n *dataplane.Network, pod *snapshot.Pod) *dataplane.Pod {
 	for _, other := range n.Pods() {
 		isAlike := other.Name == pod.Name || pod.Owner.Name != "" && other.Owner == pod.Owner && maps.Equal(other.Labels, pod.Labels)
-		if isAlike && other.Namespace == pod.Namespace && other.Cluster == pod.Cluster && isConnected(other.Pod) && !other.Idle &&
-			other.HasProxy() == (pod.Proxy != nil) {
+		isReplica := isAlike && other.Namespace == pod.Namespace && other.Cluster == pod.Cluster && other.HasProxy() == (pod.Proxy != nil)
+		if isReplica && isConnected(other.Pod) && !other.Idle {
 			return other
 		}
 	}

@@ -161,7 +161,8 @@ func (c *Callout) failureAt(b *calls.Branch, index int, request *calls.Call) *ca
 		settings, ok := s.Message.(interface{ GetTypedPerFilterConfig() map[string]*anypb.Any })
 		return ok && settings.GetTypedPerFilterConfig()[c.filter.name] != nil
 	}
-	if f.GetName() != c.filter.name || !namesCluster || slices.ContainsFunc(b.Steps, overrides) || !c.filter.applies(b, request) {
+	isOwnFilter := f.GetName() == c.filter.name && namesCluster
+	if !isOwnFilter || slices.ContainsFunc(b.Steps, overrides) || !c.filter.applies(b, request) {
 		return nil
 	}
 	return &c.filter.failure

@@ -78,7 +78,8 @@ func NewImpact(base, head *Network, edited edits.List, namespaces ...string) *Im
 			return nil
 		}
 		lacksCluster := len(base.blockedCallouts(old))+len(head.blockedCallouts(pod)) > 0
-		if diverted.any || lacksCluster || hasAuthorizer(pod.proxy) || !sameResources(&oldGroup.Resources, &group.Resources) {
+		callsOut := diverted.any || lacksCluster || hasAuthorizer(pod.proxy)
+		if callsOut || !sameResources(&oldGroup.Resources, &group.Resources) {
 			x.pods[pod] = true
 		}
 		if pair := [2]*result.Scope{base.configs.scopes[oldGroup.Scope], head.configs.scopes[group.Scope]}; !scopes[pair] {

@@ -152,7 +152,8 @@ func (pl *placer) syncAnnotations(p *placement) map[string]any {
 	annotations := map[string]any{}
 	d := p.deployer.evidence()
 	missing := pl.missingPrerequisite(d, p.Object)
-	if missing != nil && (!missing.canBeAwaitedBy(d) || !pl.IsDir && d.isPlain()) {
+	isPlainFile := !pl.IsDir && d.isPlain()
+	if missing != nil && (!missing.canBeAwaitedBy(d) || isPlainFile) {
 		missing = nil
 	}
 	if missing != nil && missing.isCRD {

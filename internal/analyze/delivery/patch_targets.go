@@ -82,7 +82,8 @@ func (s *stage) canExtend(entry any, text string, p *placement, all []*placement
 	both := known.union(added)
 	return !slices.ContainsFunc(s.objectsOf(p.deployer), func(o *object) bool {
 		id := o.document.ID
-		if o == p.existing || id.Kind != p.Object.Kind || !both.includes(id) || known.includes(id) {
+		isNewTarget := id.Kind == p.Object.Kind && both.includes(id) && !known.includes(id)
+		if o == p.existing || !isNewTarget {
 			return false
 		}
 		return !slices.ContainsFunc(all, func(other *placement) bool { return other.existing == o && slices.Contains(patchesFor(other), text) })

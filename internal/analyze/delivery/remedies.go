@@ -107,7 +107,8 @@ func (pl *placer) valuesOf(d *deployer) string {
 // aroundChart names a place for the new objects of a release's namespace.
 func (pl *placer) aroundChart(c *Change, d *deployer) string {
 	near := pl.declaration(&tenant{deployer: d})
-	if near == nil || pl.isInTarget(near) || near.deployer.isPlain() || !near.deployer.mayShareCluster(d) {
+	isOutsideTarget := near != nil && !pl.isInTarget(near)
+	if !isOutsideTarget || near.deployer.isPlain() || !near.deployer.mayShareCluster(d) {
 		return pl.separateRoot(c)
 	}
 	return fmt.Sprintf("Specify a directory that contains the root that declares this environment's release, such as %s.",

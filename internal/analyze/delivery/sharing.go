@@ -123,7 +123,8 @@ func (sc *scanner) markUnused(environments []*view) {
 func (sc *scanner) dropUnusedRoots() {
 	controllers := filter(sc.active, hasController)
 	sc.active = slices.DeleteFunc(sc.active, func(d *deployer) bool {
-		if hasController(d) || d.root.layout != render.Kustomization || d.view == sc.selected || d.root.dir == sc.path {
+		isNamedByUser := d.view == sc.selected || d.root.dir == sc.path
+		if hasController(d) || d.root.layout != render.Kustomization || isNamedByUser {
 			return false
 		}
 		return slices.ContainsFunc(sc.objectsOf(d), func(o *object) bool {
@@ -173,7 +174,8 @@ func (d *deployer) isBootstrapCopy(other *deployer) bool {
 	areEqual := func(a, b *deployer) bool {
 		return a.isApplication() && b.is(a.manager()) && a.root == b.root && a.Destination == b.Destination && a.ClusterDir == b.ClusterDir
 	}
-	if !areEqual(d, other) || d.view.environment != "" && other.view.environment != "" && d.view != other.view {
+	inOtherEnvironment := d.view.environment != "" && other.view.environment != "" && d.view != other.view
+	if !areEqual(d, other) || inOtherEnvironment {
 		return false
 	}
 	if d.key == other.key {

@@ -291,7 +291,8 @@ func (sc *scanner) findGeneralDeployer() {
 
 func (sc *scanner) isSpecific(d *deployer) bool {
 	hasChart := slices.ContainsFunc(d.Unrendered, func(r release.Release) bool { return r.Chart != "" })
-	if sc.hasRootInTarget(d) && (hasChart || d.root.dir != sc.path && !d.isPlain()) {
+	hasNestedRoot := d.root.dir != sc.path && !d.isPlain()
+	if sc.hasRootInTarget(d) && (hasChart || hasNestedRoot) {
 		return true
 	}
 	return slices.ContainsFunc(sc.objectsOf(d), func(o *object) bool {

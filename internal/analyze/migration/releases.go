@@ -45,7 +45,8 @@ func (d *draft) postponeToNamespace() {
 			at, moves := d.stages[g.members[0]]
 			return moves && at.compare(last[w.Namespace]) <= 0 && slices.Contains(g.possible, w)
 		}
-		if w.movesWithNamespace() && w.group == nil && d.needsLabels(w.Namespace) && !slices.ContainsFunc(d.groups, mustFollow) {
+		waitsForLabels := w.movesWithNamespace() && w.group == nil && d.needsLabels(w.Namespace)
+		if waitsForLabels && !slices.ContainsFunc(d.groups, mustFollow) {
 			d.stages[w] = last[w.Namespace]
 		}
 	}

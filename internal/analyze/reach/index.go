@@ -84,7 +84,8 @@ func (x *configIndex) addChain(class, side int, pod *dataplane.Pod, chain *calls
 		return
 	}
 	if chain.Bound && (address.IsLoopback() || address.IsUnspecified()) {
-		if t.listener = address; address.IsUnspecified() {
+		t.listener = address
+		if address.IsUnspecified() {
 			t.listener = loopback
 		}
 		setAt(x.byAddress, t.listener).Add(class)
@@ -92,7 +93,8 @@ func (x *configIndex) addChain(class, side int, pod *dataplane.Pod, chain *calls
 	if !address.IsUnspecified() {
 		setAt(x.byAddress, address).Add(class)
 	}
-	if t.listener.IsValid() && !chain.HTTP || !t.listener.IsValid() && address.IsUnspecified() {
+	acceptsAnyHost := t.listener.IsValid() && !chain.HTTP || !t.listener.IsValid() && address.IsUnspecified()
+	if acceptsAnyHost {
 		x.addTarget(t, "*")
 	}
 	x.addMatches(class, side, t, chain)

@@ -124,7 +124,8 @@ func (r runner) readAndAnalyze(ctx context.Context, e *settings.Environment, c *
 	}
 	// Saved data keeps retired clients and hosts. They matter only if the change affects them, which the report then shows.
 	hasTrafficFlags := sides.Traffic != nil && !e.Sources.HasTraffic()
-	if hasTrafficFlags && r.Warn != nil && base.Report == nil && head.Report == nil {
+	comparesMeshes := base.Report == nil && head.Report == nil
+	if hasTrafficFlags && r.Warn != nil && comparesMeshes {
 		for _, warning := range sides.Traffic.Warnings() {
 			r.Warn("--traffic: " + warning)
 		}

@@ -107,7 +107,8 @@ func (p *Plan) list() (Checked, error) {
 	hasAll := baseHasAll && headHasAll
 	describesHead := r.Sides.Head != "" || isPreview
 	checked := Checked{Names: []string{r.Environment}}
-	if r.NoFile || r.namesInput() || describesHead && !hasAll && base == "" && head == "" {
+	describesOneEnvironment := describesHead && !hasAll && base == "" && head == ""
+	if r.NoFile || r.namesInput() || describesOneEnvironment {
 		return checked, nil
 	}
 	files := *p.files

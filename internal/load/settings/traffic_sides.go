@@ -99,7 +99,8 @@ func (c *comparison) versionsOf(ctx context.Context, baseName, headName string) 
 	if err != nil {
 		return nil, nil, err
 	}
-	if before == nil && c.repo != nil && savedtraffic.Exists(headName) && c.repo.Ignores(ctx, headName) {
+	isIgnored := before == nil && c.repo != nil && savedtraffic.Exists(headName) && c.repo.Ignores(ctx, headName)
+	if isIgnored {
 		after, err = c.readIfExists(nil, headName)
 		return after, after, err
 	}
