@@ -20,11 +20,11 @@ import (
 
 // backends describes the requests that can reach some pods, once those are endpoints.
 type backends struct {
-	namespaces   map[string]bool // of the pods, and the root namespace
-	hosts        map[string]bool // of the pods' services, and of the aliases and routes that lead to those
-	all          bool            // any request can depend on such a pod
-	hasNewClient bool            // a pod sends requests that no connected pod does
-	skipped      map[string]bool // the hosts that mayServe has ruled out
+	namespaces    map[string]bool // of the pods, and the root namespace
+	hosts         map[string]bool // of the pods' services, and of the aliases and routes that lead to those
+	all           bool            // any request can depend on such a pod
+	sendsRequests bool            // a pod forwards requests, or sends some that no connected pod does
+	skipped       map[string]bool // the hosts that mayServe has ruled out
 }
 
 func newBackends() *backends {
@@ -42,8 +42,8 @@ func (b *backends) mayServe(d *reach.Destination) bool {
 
 func (b *backends) addPod(n *dataplane.Network, pod *snapshot.Pod) {
 	replica := connectedReplica(n, pod)
-	b.hasNewClient = b.hasNewClient || replica == nil
-	b.all = b.all || replica.IsGateway() || replica.IsWaypoint()
+	isRelay := replica.IsGateway() || replica.IsWaypoint()
+	b.sendsRequests = b.sendsRequests || replica == nil || isRelay
 	b.namespaces[pod.Namespace] = true
 	for _, svc := range n.Services() {
 		if svc.Namespace == pod.Namespace && (len(svc.Spec.Selector) == 0 || snapshot.Selects(svc.Spec.Selector, pod.Labels)) {
@@ -53,7 +53,7 @@ func (b *backends) addPod(n *dataplane.Network, pod *snapshot.Pod) {
 	for _, view := range n.Mesh.Views {
 		b.namespaces[view.RootNamespace] = true
 		mayBeZtunnel := slices.ContainsFunc(view.Ztunnels, func(p *mesh.Proxy) bool { return p.Namespace == pod.Namespace })
-		b.all = b.all || mayBeZtunnel || pod.Namespace == view.Namespace
+		b.sendsRequests = b.sendsRequests || mayBeZtunnel || pod.Namespace == view.Namespace
 		for _, svc := range view.Services {
 			if svc.Namespace == pod.Namespace && svc.Entry != nil && svc.Entry.Spec.GetWorkloadSelector() != nil {
 				b.hosts[svc.Host] = true
@@ -173,7 +173,7 @@ func (b *backends) addRelays(n *dataplane.Network) {
 	}
 }
 
-// addEditedHosts adds the hosts for which the change can affect a client that neither prediction has.
+// addEditedHosts adds the hosts for which the change can affect any client, even one that neither prediction has.
 func (a *Analysis) addEditedHosts(b *backends) {
 	if !a.editsOnlyRoutes() {
 		b.all = true

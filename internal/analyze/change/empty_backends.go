@@ -41,7 +41,7 @@ func (a *Analysis) tryWithEndpoints(ctx context.Context) error {
 		unready = a.findUnreadyBackends(ready)
 	}
 	checksReadiness := hasUnready && !a.dependsOnReadiness &&
-		(unready.all || unready.hasNewClient || !a.routesAvoid(maps.Keys(unready.hosts)))
+		(unready.all || unready.sendsRequests || !a.routesAvoid(maps.Keys(unready.hosts)))
 	unready.all = unready.all && checksReadiness
 	if len(conditions) == 0 && !checksReadiness {
 		return nil

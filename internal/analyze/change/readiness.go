@@ -43,7 +43,7 @@ func (a *Analysis) findUnreadyBackends(ready [2]*snapshot.Snapshot) *backends {
 	}
 	a.addDependents(b)
 	a.dependsOnReadiness = hasNewProxy && !a.options.check.OnlyRequests || a.editsConcern(b)
-	if b.hasNewClient {
+	if b.sendsRequests {
 		a.addEditedHosts(b)
 	}
 	return b

@@ -57,6 +57,17 @@ func TestOnlyChangesThatReachAnUnreadyPodDependOnIt(t *testing.T) {
 	const down = "down.b.svc.cluster.local"
 	idle := strings.Replace(meshtest.Workload{Name: "a/idle"}.String(), "replicas: 1", "replicas: 0", 1) + service("a/idle", "idle")
 	timeout := meshtest.Object("VirtualService", "b/down", "hosts: [down]", "http: [{route: [{destination: {host: down}}], timeout: 5s}]")
+	// Clients reach a/web through a gateway whose only pod is unready.
+	gateway := strings.Replace(meshtest.UnreadyPod("b/relay", "192.0.2.8"), "proxy, sidecar", "proxy, router", 1) +
+		meshtest.Object("Service", "b/relay", "selector: {app: relay}", "ports: [{name: http, port: 80, targetPort: 8080}]") +
+		meshtest.Object("Gateway", "b/relay", "selector: {app: relay}",
+			"servers: [{hosts: ['*'], port: {number: 80, name: http, protocol: HTTP}}]") +
+		meshtest.Object("DestinationRule", "b/relay", "host: relay", "trafficPolicy: {tls: {mode: DISABLE}}") +
+		route("web", "relay.b.svc.cluster.local")
+	relayed := func(to, timeout string) string {
+		return gateway + meshtest.Object("VirtualService", "a/relayed", "hosts: [web]", "gateways: [b/relay]",
+			"http: [{route: [{destination: {host: "+to+"}}], timeout: "+timeout+"}]")
+	}
 	for name, test := range map[string]struct {
 		before, after string
 		depends       bool
@@ -72,6 +83,8 @@ func TestOnlyChangesThatReachAnUnreadyPodDependOnIt(t *testing.T) {
 		"timeout for the pod":                {before: idle, after: idle + timeout},
 		"route to an idle Service instead":   {before: idle + route("web", down), after: idle + route("web", "idle"), depends: true},
 		"harmless policy for the mesh":       {after: meshtest.Object("AuthorizationPolicy", "istio-system/allow", "rules: [{}]")},
+		"timeout at an unready gateway":      {before: relayed("web", "1s"), after: relayed("web", "2s")},
+		"broken route at an unready gateway": {before: relayed("web", "1s"), after: relayed("missing", "1s"), depends: true},
 		"policy for the pod":                 {after: meshtest.Object("AuthorizationPolicy", "b/deny"), depends: true},
 	} {
 		sides := meshtest.Load(t, base+test.before, base+test.after)
