@@ -39,7 +39,7 @@ var subsetEmpty = &Rule{
 				Message: fmt.Sprintf("subset %s of %s has no endpoints", d.Subset, d.Host),
 				Cause:   sentence(d.causes[0].Text),
 			}
-			if object, field, meant := p.labelsMeant(d); meant != nil {
+			if object, field, meant := p.labelsMeant(d); meant != nil && !p.deployed(d) {
 				f.Cause += fmt.Sprintf(" The subset's labels are set in %s. Did you mean %s?", refText(object), labels.FormatLabels(meant))
 				f.Fix = []result.Fix{{Object: object, Field: field, YAML: "labels: " + snapshot.Flow(meant)}}
 			}
