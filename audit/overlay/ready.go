@@ -27,7 +27,8 @@ func AssumeReady(base, head *snapshot.Snapshot) (readyBase, readyHead *snapshot.
 		}
 		was := withReadyPods(before, pods, name)
 		is := new(*after)
-		if isShared(before.Pods, after.Pods) && isShared(before.Slices, after.Slices) && isShared(before.Services, after.Services) {
+		hasSamePods := isShared(before.Pods, after.Pods) && isShared(before.Workloads, after.Workloads)
+		if hasSamePods && isShared(before.Slices, after.Slices) && isShared(before.Services, after.Services) {
 			is.Pods, is.Slices = was.Pods, was.Slices // a comparison skips the tables that both sides share
 		} else {
 			is = withReadyPods(after, pods, name)
@@ -56,7 +57,7 @@ func unreadyPods(base, head *snapshot.Snapshot) map[snapshot.Key][]string {
 			continue // its readiness is the change
 		}
 		pods[pod.Key()] = pod.IPs
-		if len(pod.IPs) == 0 {
+		if lacksAddress(pod) {
 			pending = append(pending, pod.Key())
 		}
 	}
@@ -78,12 +79,16 @@ func unreadyPods(base, head *snapshot.Snapshot) map[snapshot.Key][]string {
 	return pods
 }
 
-// willServe reports whether an unready pod is expected to serve requests. A terminating pod stands in for a missing replacement.
+// lacksAddress is also true for a pod that has ended, because another one can have its address now.
+func lacksAddress(pod *snapshot.Pod) bool { return len(pod.IPs) == 0 || hasEnded(pod) }
+
+// willServe reports whether an unready pod is expected to serve requests.
+// A pod that is terminating or was evicted represents a missing replacement.
 func (l *laying) willServe(pod *snapshot.Pod) bool {
-	if pod.Assumed || hasEnded(pod) || pod.Owner.Kind == "Job" {
+	if pod.Assumed || pod.Owner.Kind == "Job" {
 		return false
 	}
-	if !pod.Terminating {
+	if !pod.Terminating && !hasEnded(pod) {
 		return true
 	}
 	key, _ := l.workloadOf(pod)
@@ -92,6 +97,12 @@ func (l *laying) willServe(pod *snapshot.Pod) bool {
 }
 
 func withReadyPods(s *snapshot.Snapshot, addresses map[snapshot.Key][]string, cluster string) *snapshot.Snapshot {
+	current := &laying{base: s}
+	addresses = maps.Clone(addresses)
+	maps.DeleteFunc(addresses, func(key snapshot.Key, _ []string) bool { // the change can scale its workload to zero
+		pod := snapshot.Find(s.Pods, key)
+		return pod != nil && !pod.Assumed && !current.willServe(pod)
+	})
 	out := *s
 	out.Pods, out.Slices = slices.Clone(s.Pods), slices.Clone(s.Slices)
 	l := newLaying(&out, &load.Result{}, nil)
@@ -101,7 +112,7 @@ func withReadyPods(s *snapshot.Snapshot, addresses map[snapshot.Key][]string, cl
 			continue
 		}
 		assumed := cmp.Or(pod.Annotations[snapshot.AssumedAnnotation], snapshot.AssumedReadiness)
-		if len(pod.IPs) == 0 {
+		if lacksAddress(pod) {
 			assumed = "status"
 			pod.IPs = ips
 			l.movePod(pod)

@@ -20,30 +20,26 @@ import (
 
 // backends describes the requests that can reach some pods, once those are endpoints.
 type backends struct {
-	namespaces    map[string]bool // of the pods, and the root namespace
-	hosts         map[string]bool // of the pods' services, and of the aliases and routes that lead to those
-	all           bool            // any request can depend on such a pod
-	sendsRequests bool            // a pod forwards requests, or sends some that no connected pod does
-	skipped       map[string]bool // the hosts that mayServe has ruled out
+	namespaces map[string]bool // of the pods, and the root namespace
+	hosts      map[string]bool // of the pods' services, and of the aliases and routes that lead to those
+	all        bool            // any request can depend on such a pod
 }
 
 func newBackends() *backends {
-	return &backends{namespaces: map[string]bool{}, hosts: map[string]bool{}, skipped: map[string]bool{}}
+	return &backends{namespaces: map[string]bool{}, hosts: map[string]bool{}}
 }
 
 // mayServe rules out only Kubernetes Services, because gateways and external hosts can lead anywhere.
 func (b *backends) mayServe(d *reach.Destination) bool {
-	may := b.all || d.Service == "" || b.hosts[dependency.ServiceHost(d.Request.Host)]
-	if !may {
-		b.skipped[d.Request.Host] = true
-	}
-	return may
+	return d.Service == "" || b.has(dependency.ServiceHost(d.Request.Host))
 }
+
+func (b *backends) has(host string) bool { return b.all || b.hosts[host] }
 
 func (b *backends) addPod(n *dataplane.Network, pod *snapshot.Pod) {
 	replica := connectedReplica(n, pod)
 	isRelay := replica.IsGateway() || replica.IsWaypoint()
-	b.sendsRequests = b.sendsRequests || replica == nil || isRelay
+	b.all = b.all || replica == nil || isRelay // it sends requests that no connected pod does, or forwards some
 	b.namespaces[pod.Namespace] = true
 	for _, svc := range n.Services() {
 		if svc.Namespace == pod.Namespace && (len(svc.Spec.Selector) == 0 || snapshot.Selects(svc.Spec.Selector, pod.Labels)) {
@@ -53,7 +49,7 @@ func (b *backends) addPod(n *dataplane.Network, pod *snapshot.Pod) {
 	for _, view := range n.Mesh.Views {
 		b.namespaces[view.RootNamespace] = true
 		mayBeZtunnel := slices.ContainsFunc(view.Ztunnels, func(p *mesh.Proxy) bool { return p.Namespace == pod.Namespace })
-		b.sendsRequests = b.sendsRequests || mayBeZtunnel || pod.Namespace == view.Namespace
+		b.all = b.all || mayBeZtunnel || pod.Namespace == view.Namespace
 		for _, svc := range view.Services {
 			if svc.Namespace == pod.Namespace && svc.Entry != nil && svc.Entry.Spec.GetWorkloadSelector() != nil {
 				b.hosts[svc.Host] = true
@@ -173,11 +169,14 @@ func (b *backends) addRelays(n *dataplane.Network) {
 	}
 }
 
-// addEditedHosts adds the hosts for which the change can affect any client, even one that neither prediction has.
-func (a *Analysis) addEditedHosts(b *backends) {
-	if !a.editsOnlyRoutes() {
+// editedHosts returns the hosts for which the change can affect any client, even one that neither prediction has.
+// It includes the destinations of the edited routes.
+func (a *Analysis) editedHosts() *backends {
+	b := newBackends()
+	changesListener := func(c result.Change) bool { return c.Type == "lds" } // it can capture the connections to other hosts
+	if !a.editsOnlyRoutes() || slices.ContainsFunc(a.diff().Changes, changesListener) {
 		b.all = true
-		return
+		return b
 	}
 	changed := map[snapshot.Key]bool{}
 	for _, ref := range a.edited.Changed {
@@ -190,7 +189,7 @@ func (a *Analysis) addEditedHosts(b *backends) {
 				if !routespec.ComesFrom(vs, changed) {
 					continue
 				}
-				for _, host := range vs.Spec.GetHosts() {
+				for _, host := range slices.Concat(vs.Spec.GetHosts(), dependency.DestinationsOf(vs.Spec)) {
 					b.hosts[strings.ToLower(host)] = true
 					b.all = b.all || hostname.IsWildcard(host)
 				}
@@ -198,4 +197,5 @@ func (a *Analysis) addEditedHosts(b *backends) {
 		}
 	}
 	a.addDependents(b)
+	return b
 }

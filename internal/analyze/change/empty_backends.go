@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -15,8 +16,10 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // The conditions under which a Service without endpoints gets some.
@@ -27,7 +30,7 @@ const (
 )
 
 // tryWithEndpoints compares the meshes again as if every Service had its endpoints: unready pods are ready, idle workloads run,
-// and selectors match. It reuses the predictions, and skips the Services whose requests cannot reach such endpoints.
+// and selectors match. It reuses the predictions, and skips the Services that the change or such endpoints cannot affect.
 func (a *Analysis) tryWithEndpoints(ctx context.Context) error {
 	conditions := map[string]string{} // by host
 	idle := a.idleBackends(conditions)
@@ -40,12 +43,12 @@ func (a *Analysis) tryWithEndpoints(ctx context.Context) error {
 	if hasUnready {
 		unready = a.findUnreadyBackends(ready)
 	}
-	checksReadiness := hasUnready && !a.dependsOnReadiness &&
-		(unready.all || unready.sendsRequests || !a.routesAvoid(maps.Keys(unready.hosts)))
+	checksReadiness := hasUnready && !a.dependsOnReadiness && (unready.all || !a.routesAvoid(maps.Keys(unready.hosts)))
 	unready.all = unready.all && checksReadiness
 	if len(conditions) == 0 && !checksReadiness {
 		return nil
 	}
+	edited := a.editedHosts()
 	trial := *a
 	trial.edited = edits.List{} // the audits lack the new endpoints
 	for side, network := range a.networks {
@@ -54,38 +57,50 @@ func (a *Analysis) tryWithEndpoints(ctx context.Context) error {
 			snap = withEndpoints(network, snap, idle, repaired[side])
 		}
 		trial.networks[side] = a.newNetwork(mesh.New(snap), nil)
-		trial.networks[side].ReuseConfig(network)
+		trial.networks[side].ReuseConfig(network, edited.has)
 	}
+	skippedHosts := map[string]bool{}
 	findings, gaps, err := trial.compare(ctx, trial.networks[reach.Head], withCauses, "checking Services without endpoints", reach.Options{
-		Only: func(d *reach.Destination) bool { return unready.mayServe(d) || conditions[d.Request.Host] != "" },
+		Only: func(d *reach.Destination) bool {
+			gainsEndpoints := unready.mayServe(d) || conditions[d.Request.Host] != ""
+			if gainsEndpoints && edited.mayServe(d) {
+				return true
+			}
+			skippedHosts[d.Request.Host] = true
+			return false
+		},
 	})
 	if err == nil && checksReadiness {
-		a.dependsOnReadiness, err = a.differsOnceReady(ctx, &trial, unready, findings, gaps)
+		a.dependsOnReadiness, err = a.differsOnceReady(ctx, &trial, skippedHosts, findings, gaps)
 		hidesFailure := slices.ContainsFunc(findings, func(f *finding) bool { return movesToEmptyService(f, conditions) })
 		a.dependsOnReadiness = a.dependsOnReadiness || hidesFailure
 	}
 	if len(conditions) > 0 {
-		a.addHiddenFailures(findings, conditions)
+		a.addHiddenFailures(trial.comparison, findings, conditions)
 	}
 	return err
 }
 
 // addHiddenFailures adds the failures that appear only when the Services without endpoints have some.
-func (a *Analysis) addHiddenFailures(findings []*finding, conditions map[string]string) {
+func (a *Analysis) addHiddenFailures(trial *reach.Comparison, findings []*finding, conditions map[string]string) {
 	known := map[subject]bool{}
 	for _, f := range a.findings {
 		known[f.destination()] = known[f.destination()] || f.Fate == broken
 	}
 	for _, f := range findings {
-		condition := conditions[f.Host]
+		host := f.Host
 		for _, backend := range f.Before.AnsweredBy {
-			condition = cmp.Or(condition, conditions[backend.Service])
+			if conditions[host] == "" {
+				host = backend.Service
+			}
 		}
+		condition := conditions[host]
 		// Only a route shows that an idle Service or port is still needed. Nothing depends on the route to a broken one.
 		isCleanup := f.After.Reason == dataplane.NoSuchHost || f.After.Reason == dataplane.NoServicePort ||
 			condition == onceRepaired && f.withdrawn
 		switch {
-		case f.Fate != broken || condition == "" || isCleanup:
+		case !effect.IsLost(&f.CallChange) || condition == "" || isCleanup:
+		case !a.mayStillBeUsed(trial, f, host):
 		case condition == onceRestored:
 			a.recordSecondFault(f)
 		case !known[f.destination()]:
@@ -96,8 +111,32 @@ func (a *Analysis) addHiddenFailures(findings []*finding, conditions map[string]
 	slices.SortStableFunc(a.findings, func(x, y *finding) int { return slices.Compare(x.rank[:], y.rank[:]) })
 }
 
+// mayStillBeUsed reports whether a hidden failure matters. A Service without endpoints may be retired, so passthrough traffic
+// and the edits of other namespaces matter only to a client that is known to need it.
+func (a *Analysis) mayStillBeUsed(trial *reach.Comparison, f *finding, service string) bool {
+	index := a.dependencies[reach.Head]
+	namespace := strings.Split(service, ".")[1]
+	if f.Fate == broken && a.mayAffect(namespace) {
+		return true
+	}
+	for id := range f.clients.All {
+		if trial.Clients[id].Kind != reach.Workload {
+			continue
+		}
+		pod := trial.Clients[id].Pods[reach.Head]
+		client := dependency.Client{Namespace: pod.Namespace, Name: pod.Workload()}
+		if _, isNeeded := index.Needs(client, dependency.ServiceHost(f.Host), f.Call.Port); isNeeded {
+			return true
+		}
+	}
+	return false
+}
+
 // recordSecondFault marks the failures that hide another one.
 func (a *Analysis) recordSecondFault(hidden *finding) {
+	if hidden.Fate != broken {
+		return
+	}
 	for _, f := range a.findings {
 		if f.Fate == broken && f.destination() == hidden.destination() && f.key.before == hidden.key.before &&
 			(f.After.Reason == dataplane.NoHealthyUpstream || f.After.Reason == dataplane.NoEndpoints) && f.After.Reason != hidden.After.Reason {
@@ -115,6 +154,12 @@ func (a *Analysis) mayAffect(namespace string) bool {
 	})
 }
 
+// mayAffectClientOf reports whether the change can affect a client that is known to need a host, as its Sidecar does.
+func (a *Analysis) mayAffectClientOf(host string) bool {
+	isAffected := func(r dependency.Record) bool { return !r.Weak && a.mayAffect(r.Client.Namespace) }
+	return a.comparison.Searched() && slices.ContainsFunc(a.dependencies[reach.Head].Clients(host), isAffected)
+}
+
 // idleBackends returns the workloads that leave a Service of either mesh without endpoints, and sets the conditions of those Services.
 // It omits a workload that the change removes or cannot affect.
 func (a *Analysis) idleBackends(conditions map[string]string) (idle []snapshot.Key) {
@@ -125,11 +170,12 @@ func (a *Analysis) idleBackends(conditions map[string]string) (idle []snapshot.K
 		if !isIdle(w) {
 			n, w, condition = a.networks[reach.Head], inHead, onceRestored
 		}
-		if inHead == nil || !isIdle(w) || !a.mayAffect(w.Namespace) {
+		if inHead == nil || !isIdle(w) {
 			continue
 		}
 		for _, svc := range n.Services() {
-			if svc.Namespace == w.Namespace && snapshot.Selects(svc.Spec.Selector, w.PodLabels) && len(n.Backends(svc)) == 0 {
+			isEmpty := svc.Namespace == w.Namespace && snapshot.Selects(svc.Spec.Selector, w.PodLabels) && len(n.Backends(svc)) == 0
+			if isEmpty && (a.mayAffect(w.Namespace) || a.mayAffectClientOf(n.Host(svc))) {
 				idle = append(idle, keyOf(w.Definition()))
 				conditions[n.Host(svc)] = condition
 			}

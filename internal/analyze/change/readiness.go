@@ -43,9 +43,6 @@ func (a *Analysis) findUnreadyBackends(ready [2]*snapshot.Snapshot) *backends {
 	}
 	a.addDependents(b)
 	a.dependsOnReadiness = hasNewProxy && !a.options.check.OnlyRequests || a.editsConcern(b)
-	if b.sendsRequests {
-		a.addEditedHosts(b)
-	}
 	return b
 }
 
@@ -106,12 +103,12 @@ func movesToEmptyService(f *finding, conditions map[string]string) bool {
 
 // differsOnceReady reports whether a trial has other findings or gaps that can decide the check.
 func (a *Analysis) differsOnceReady(
-	ctx context.Context, trial *Analysis, b *backends, findings []*finding, gaps []result.Gap,
+	ctx context.Context, trial *Analysis, skippedHosts map[string]bool, findings []*finding, gaps []result.Gap,
 ) (bool, error) {
 	deciding := func(all []*finding) map[findingKey][2]int {
 		sizes := map[findingKey][2]int{}
 		for _, f := range all {
-			if !b.skipped[f.key.host] && a.options.check.Blocks(&f.CallChange) {
+			if !skippedHosts[f.key.host] && a.options.check.Blocks(&f.CallChange) {
 				sizes[f.key] = [2]int{f.Alike, f.Callers + f.IdleCallers}
 			}
 		}

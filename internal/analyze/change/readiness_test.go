@@ -68,6 +68,8 @@ func TestOnlyChangesThatReachAnUnreadyPodDependOnIt(t *testing.T) {
 		return gateway + meshtest.Object("VirtualService", "a/relayed", "hosts: [web]", "gateways: [b/relay]",
 			"http: [{route: [{destination: {host: "+to+"}}], timeout: "+timeout+"}]")
 	}
+	store := meshtest.Object("Service", "b/store", "clusterIP: None", "selector: {app: down}", "ports: [{port: 9200}]")
+	brokenStore := meshtest.Object("VirtualService", "b/store", "hosts: [store]", "http: [{route: [{destination: {host: missing}}]}]")
 	for name, test := range map[string]struct {
 		before, after string
 		depends       bool
@@ -85,6 +87,8 @@ func TestOnlyChangesThatReachAnUnreadyPodDependOnIt(t *testing.T) {
 		"harmless policy for the mesh":       {after: meshtest.Object("AuthorizationPolicy", "istio-system/allow", "rules: [{}]")},
 		"timeout at an unready gateway":      {before: relayed("web", "1s"), after: relayed("web", "2s")},
 		"broken route at an unready gateway": {before: relayed("web", "1s"), after: relayed("missing", "1s"), depends: true},
+		"timeout beside a headless Service":  {before: store, after: store + timeout},
+		"broken route of a headless Service": {before: store, after: store + brokenStore, depends: true},
 		"policy for the pod":                 {after: meshtest.Object("AuthorizationPolicy", "b/deny"), depends: true},
 	} {
 		sides := meshtest.Load(t, base+test.before, base+test.after)

@@ -26,7 +26,8 @@ type reusedKey struct {
 
 // ReuseConfig makes a new network copy the Envoy configuration of another, and rebuild only what depends on endpoints.
 // Its mesh must differ only in that some Services have more ready pods. The network cannot be used for an Impact.
-func (n *Network) ReuseConfig(original *Network) {
+// A headless Service can change listeners, so sidecars learn of its new pods only if its host is needed.
+func (n *Network) ReuseConfig(original *Network, isNeeded func(host string) bool) {
 	// With waypoints or several clusters, the endpoints of one service can be the pods of another.
 	isIndirect := len(n.clusters) > 1 || slices.ContainsFunc(n.Pods(), (*Pod).IsWaypoint)
 	if isIndirect || edits.NoShortcuts || len(n.Mesh.Views) != len(original.Mesh.Views) {
@@ -35,16 +36,19 @@ func (n *Network) ReuseConfig(original *Network) {
 	n.Analyzer = original.Analyzer
 	n.inventory, n.meshInventory = original.inventory, original.meshInventory
 	n.configs = newConfigCache(original.configs.audit)
-	n.configs.reuse = &endpointReuse{original, n.hostsWithOtherEndpoints(original), map[reusedKey]*calls.Proxy{}}
+	n.configs.reuse = &endpointReuse{original, n.hostsWithOtherEndpoints(original, isNeeded), map[reusedKey]*calls.Proxy{}}
 }
 
 // hostsWithOtherEndpoints returns the sorted hosts for which istiod knows other endpoints than in another network.
-func (n *Network) hostsWithOtherEndpoints(other *Network) (hosts []string) {
+func (n *Network) hostsWithOtherEndpoints(other *Network, isNeeded func(host string) bool) (hosts []string) {
 	same := func(x, y mesh.Endpoint) bool {
 		return x.Address == y.Address && x.Port == y.Port && x.PortName == y.PortName && x.Health == y.Health
 	}
 	for i, view := range n.Mesh.Views {
 		for _, svc := range view.Services {
+			if svc.Headless() && !isNeeded(svc.Host) {
+				continue
+			}
 			own := view.Endpoints.Of(svc.Host, svc.Namespace)
 			if !slices.EqualFunc(own, other.Mesh.Views[i].Endpoints.Of(svc.Host, svc.Namespace), same) {
 				hosts = append(hosts, svc.Host)

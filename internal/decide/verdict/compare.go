@@ -1,8 +1,11 @@
 package verdict
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/explain"
@@ -17,6 +20,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 // compare keeps a temporary outage from deciding the verdict. Unless that matters, it returns the comparison of the meshes
@@ -39,9 +43,29 @@ func (o Options) compare(ctx context.Context, base, head *input.Mesh) (*result.D
 		return nil, err
 	}
 	if o.resultOf(*recovered) != o.resultOf(*current) || gate.FailingRequests(recovered) != gate.FailingRequests(current) {
+		warnOfTemporaryFailures(recovered, current)
 		return recovered, nil
 	}
 	return current, nil
+}
+
+// warnOfTemporaryFailures names the hosts that the change breaks only for as long as some pods are not ready.
+func warnOfTemporaryFailures(recovered, current *result.Diff) {
+	hosts := sets.List(lostHosts(current).Difference(lostHosts(recovered)))
+	if len(hosts) > 0 {
+		text := "After this change, requests to " + textui.Examples(hosts, 3) + " fail until their pods are ready."
+		recovered.Warnings = append(recovered.Warnings, result.Warning{Text: text})
+	}
+}
+
+func lostHosts(d *result.Diff) sets.Set[string] {
+	hosts := sets.New[string]()
+	for i := range d.Calls {
+		if c := &d.Calls[i]; c.Fate == result.CallFails {
+			hosts.Insert(cmp.Or(c.Host, c.Call.Host))
+		}
+	}
+	return hosts
 }
 
 // isSettled is false if the outage itself can be the reason for a result, as it can for a gap, a lint finding or an unreachable route.

@@ -1,0 +1,58 @@
+package verdict
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+)
+
+func TestMissingEndpointsHideNoFailure(t *testing.T) {
+	t.Chdir(t.TempDir())
+	cart := meshtest.Workload{Name: "shop/cart"}.String()
+	stopped := strings.Replace(cart, "replicas: 1", "replicas: 0", 1)
+	unused := strings.Replace(shop, cart, stopped, 1) + meshtest.Object("PeerAuthentication", "shop/default", "mtls: {mode: STRICT}")
+	client := meshtest.Workload{Name: "front/job"}.String()
+	used := unused + strings.Replace(client, "image:", "env: [{name: CART_URL, value: 'http://cart.shop'}], image:", 1)
+	sidecar := func(hosts string) string {
+		return meshtest.Object("Sidecar", "front/default", "egress: [{hosts: ["+hosts+"]}]")
+	}
+	plaintext := meshtest.Object("DestinationRule", "front/cart", "host: cart.shop.svc.cluster.local", "trafficPolicy: {tls: {mode: DISABLE}}")
+
+	pod := strings.Replace(meshtest.UnreadyPod("shop/cart", "192.0.2.7"), "labels: {", "generateName: cart-5d9c7-, "+
+		"ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: cart-5d9c7, controller: true}], labels: {pod-template-hash: 5d9c7, ", 1)
+	evicted := shop + strings.Replace(pod, "Running", "Failed", 1)
+	terminating := shop + strings.Replace(pod, "metadata: {", "metadata: {deletionTimestamp: '2026-01-01T00:00:00Z', ", 1)
+	canary := shop + meshtest.UnreadyPod("shop/canary", "192.0.2.8") +
+		meshtest.Object("Service", "shop/canary", "selector: {app: canary}", "ports: [{name: http, port: 80}]")
+	toCanary := meshtest.Object("VirtualService", "shop/cart", "hosts: [cart]", "http: [{route: [{destination: {host: canary}}]}]")
+
+	for name, c := range map[string]struct {
+		base, head, want string
+		warns            bool
+	}{
+		"Sidecar drops a needed idle Service":  {base: used, head: used + sidecar("./*"), want: "failed"},
+		"Sidecar keeps a needed idle Service":  {base: used, head: used + sidecar("shop/*"), want: "passed"},
+		"Sidecar drops an unused idle Service": {base: unused, head: unused + sidecar("./*"), want: "passed"},
+		"plaintext to a needed idle Service":   {base: used, head: used + plaintext, want: "failed"},
+		"denial of an evicted pod":             {base: evicted, head: evicted + denyAll, want: "failed"},
+		"harmless rule for an evicted pod":     {base: evicted, head: evicted + harmless, want: "passed"},
+		"terminating pod gets no replacement":  {base: terminating, head: strings.Replace(terminating, cart, stopped, 1), want: "failed"},
+		"harmless rule for a terminating pod":  {base: terminating, head: terminating + harmless, want: "passed"},
+		"route to an unready pod":              {base: canary, head: canary + toCanary, want: "passed", warns: true},
+	} {
+		files{"old.yaml": c.base, "new.yaml": c.head}.write(t)
+		r := settings.Request{NoFile: true}
+		r.Sides.Base, r.Sides.Head = "old.yaml", "new.yaml"
+		r.FailOn = []string{"lost"}
+		outcome, err := runPlan(t, r, PlanOptions{})
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		checkSummary(t, name, summarize(outcome, nil), c.want)
+		if warnings := outcome.Checks[0].Report.Warnings; (len(warnings) > 0) != c.warns {
+			t.Errorf("%s: got the warnings %v", name, warnings)
+		}
+	}
+}
