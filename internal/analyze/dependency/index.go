@@ -20,7 +20,7 @@ type Index struct {
 	traffic *traffic.Seen
 	names   *naming.Resolver
 
-	hosts        map[*mesh.View]func() *Hosts
+	hosts        *sync.Map // a func() *Hosts for each *mesh.View
 	workloads    func() *workloads
 	addresses    func() []Record // the named hosts that have the form of an address
 	coverage     func() *traffic.Coverage
@@ -39,10 +39,7 @@ type records struct {
 
 // New returns the index of a mesh. The traffic data can be nil.
 func New(m *mesh.Mesh, seen *traffic.Seen) *Index {
-	x := &Index{mesh: m, traffic: seen, names: naming.New(m), hosts: map[*mesh.View]func() *Hosts{}}
-	for _, view := range m.Views {
-		x.hosts[view] = sync.OnceValue(func() *Hosts { return withRoutes(x.names.Hosts(view)) })
-	}
+	x := &Index{mesh: m, traffic: seen, names: naming.New(m), hosts: &sync.Map{}}
 	x.workloads = sync.OnceValue(func() *workloads { return findWorkloads(m) })
 	x.addresses = sync.OnceValue(func() []Record { return x.findNamed(false) })
 	x.coverage = sync.OnceValue(func() *traffic.Coverage { return seen.Coverage(m) })
@@ -57,8 +54,22 @@ func New(m *mesh.Mesh, seen *traffic.Seen) *Index {
 // Views returns the views of the indexed mesh.
 func (x *Index) Views() []*mesh.View { return x.mesh.Views }
 
-// Hosts returns the hosts of one of the mesh's Views.
-func (x *Index) Hosts(view *mesh.View) *Hosts { return x.hosts[view]() }
+// Hosts returns the hosts of any view. They depend on nothing but that view, and all other lookups use names.
+// A trial can therefore trace its own variant of the mesh, and keep the evidence of the real one.
+func (x *Index) Hosts(view *mesh.View) *Hosts {
+	build, known := x.hosts.Load(view)
+	if !known {
+		build, _ = x.hosts.LoadOrStore(view, sync.OnceValue(func() *Hosts { return x.buildHosts(view) }))
+	}
+	return build.(func() *Hosts)()
+}
+
+func (x *Index) buildHosts(view *mesh.View) *Hosts {
+	if slices.Contains(x.mesh.Views, view) {
+		return withRoutes(x.names.Hosts(view)) // the resolver needs them too
+	}
+	return withRoutes(naming.NewHosts(view))
+}
 
 // All returns every record, strongest first.
 func (x *Index) All() []Record { return x.records().all }

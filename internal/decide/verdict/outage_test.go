@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 )
@@ -55,4 +56,24 @@ func TestMissingEndpointsHideNoFailure(t *testing.T) {
 			t.Errorf("%s: got the warnings %v", name, warnings)
 		}
 	}
+}
+
+// The trial with endpoints has its own mesh, in which it looks up the Services of an ambient server that reports metrics.
+func TestIdleAmbientServerWithServerMetrics(t *testing.T) {
+	t.Chdir(t.TempDir())
+	base := meshtest.Namespace("shop", meshtest.Ambient) + meshtest.Workload{Name: "shop/web"}.String() +
+		strings.Replace(meshtest.Workload{Name: "shop/cart"}.String(), "replicas: 1", "replicas: 0", 1) +
+		meshtest.Object("Service", "shop/cart", "selector: {app: cart}", "ports: [{name: http, port: 80}]")
+	var metrics meshtest.Metrics
+	metrics.Add("shop/web shop/cart 30 reporter=destination request_protocol=tcp")
+	files{"old.yaml": base, "new.yaml": base + denyAll}.write(t)
+	r := settings.Request{NoFile: true}
+	r.Sides.Base, r.Sides.Head = "old.yaml", "new.yaml"
+	r.FailOn = []string{"lost"}
+	r.Sides.Traffic = &traffic.Seen{}
+	err := r.Sides.Traffic.ReadNamed("traffic.json", strings.NewReader(metrics.String()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	checkSummary(t, "denial of an observed client", summarize(runPlan(t, r, PlanOptions{})), "failed")
 }
