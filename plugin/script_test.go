@@ -14,7 +14,9 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
 	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 	"github.com/mesh-audit/mesh-audit/plugin"
 )
 
@@ -30,6 +32,9 @@ const noWrapping = "10000"
 // noShortcutsVariable makes the commands compute everything, which must give the same output.
 const noShortcutsVariable = "MESH_AUDIT_TEST_NO_SHORTCUTS"
 
+// shortListsVariable makes the commands share even short xDS lists, so that small meshes run the code for large ones.
+const shortListsVariable = "MESH_AUDIT_TEST_SHARE_SHORT_LISTS"
+
 // commandGOGC gives a command about the heap size that the ballast of the real binary allows.
 const commandGOGC = "800"
 
@@ -40,7 +45,7 @@ func (m unwrappedTests) Run() int {
 	if err := os.Setenv("COLUMNS", noWrapping); err != nil {
 		panic(err)
 	}
-	defer meshtest.ShareRenderers()()
+	defer sandbox.KeepProcesses()()
 	status := m.M.Run()
 	if err := workers.stop(); err != nil {
 		log.Print(err)
@@ -55,6 +60,9 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	edits.NoShortcuts = os.Getenv(noShortcutsVariable) != ""
+	if os.Getenv(shortListsVariable) != "" {
+		xdslist.SegmentLength = 1
+	}
 	testscript.Main(unwrappedTests{m}, map[string]func(){
 		"mesh-audit":  func() { os.Exit(plugin.Main(context.Background(), os.Args[1:], plugin.OS())) },
 		workerCommand: serveCommands,
@@ -82,6 +90,10 @@ func TestScripts(t *testing.T) {
 			env.Setenv("TESTDATA", recorded)
 			env.Setenv(noShortcutsVariable, os.Getenv(noShortcutsVariable))
 			env.Setenv("ENVOY", *realEnvoy)
+			if meshtest.Thorough() && !edits.NoShortcuts {
+				env.Setenv(shortListsVariable, "1")
+			}
+			assignWorkers(env)
 			return nil
 		},
 		Condition: func(name string) (bool, error) {

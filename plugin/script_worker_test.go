@@ -18,6 +18,7 @@ import (
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
 	"github.com/mesh-audit/mesh-audit/plugin"
 )
 
@@ -38,7 +39,7 @@ type commandResult struct {
 func serveCommands() {
 	requests, results := gob.NewDecoder(os.Stdin), gob.NewEncoder(os.Stdout)
 	os.Stdin, os.Stdout = nil, os.Stderr // a command must not read the requests or write into the results
-	defer meshtest.ShareRenderers()()
+	defer sandbox.KeepProcesses()()
 	for {
 		var request commandRequest
 		if requests.Decode(&request) != nil {
@@ -70,11 +71,32 @@ func (r *commandRequest) enter() error {
 
 // workerPool has the idle workers.
 type workerPool struct {
+	env  []string // variables that a worker reads when it starts
 	mu   sync.Mutex
 	idle []*worker
 }
 
-var workers workerPool
+// The shared workers have one thread each, because one script runs for each CPU.
+var workers = workerPool{env: []string{"GOMAXPROCS=1"}}
+
+// workersKey identifies a script's *workerPool among its values.
+type workersKey struct{}
+
+// assignWorkers gives a script the shared workers. In a thorough run, it gets its own worker, which uses all CPUs.
+func assignWorkers(env *testscript.Env) {
+	if !meshtest.Thorough() {
+		env.Values[workersKey{}] = &workers
+		return
+	}
+	own := &workerPool{env: []string{shortListsVariable + "=" + env.Getenv(shortListsVariable)}}
+	env.Values[workersKey{}] = own
+	env.Defer(func() {
+		err := own.stop()
+		if err != nil {
+			env.T().Fatal(err)
+		}
+	})
+}
 
 func (p *workerPool) run(request commandRequest) (result commandResult, err error) {
 	w, err := p.take()
@@ -94,14 +116,14 @@ func (p *workerPool) take() (*worker, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.idle) == 0 {
-		return startWorker()
+		return startWorker(p.env)
 	}
 	w := p.idle[len(p.idle)-1]
 	p.idle = p.idle[:len(p.idle)-1]
 	return w, nil
 }
 
-// stop must be called after the last test.
+// stop must be called after the pool's last command.
 func (p *workerPool) stop() (err error) {
 	for _, w := range p.idle {
 		err = errors.Join(err, w.stop())
@@ -120,12 +142,12 @@ type worker struct {
 	stray    bytes.Buffer // output that bypassed the plugin's streams, such as a panic
 }
 
-func startWorker() (*worker, error) {
+func startWorker(env []string) (*worker, error) {
 	w := &worker{cmd: exec.Command(workerCommand)}
 	w.cmd.Env = []string{
 		"PATH=" + os.Getenv("PATH"), "HOME=/nonexistent", "GOGC=" + commandGOGC, noShortcutsVariable + "=" + os.Getenv(noShortcutsVariable),
-		"GOMAXPROCS=1", // one script runs for each CPU
 	}
+	w.cmd.Env = append(w.cmd.Env, env...)
 	w.cmd.Stderr = &w.stray
 	stdin, inErr := w.cmd.StdinPipe()
 	stdout, outErr := w.cmd.StdoutPipe()
@@ -149,7 +171,8 @@ func (w *worker) stop() error {
 
 // runInWorker returns the exit status of a command, and makes its output the script's stdout and stderr.
 func runInWorker(ts *testscript.TestScript, args []string) int {
-	result, err := workers.run(commandRequest{ts.MkAbs("."), args, scriptEnvironment(ts)})
+	pool := ts.Value(workersKey{}).(*workerPool)
+	result, err := pool.run(commandRequest{ts.MkAbs("."), args, scriptEnvironment(ts)})
 	ts.Check(err)
 	fmt.Fprintf(ts.Stdout(), "%s", result.Stdout)
 	fmt.Fprintf(ts.Stderr(), "%s", result.Stderr)
@@ -170,5 +193,5 @@ func scriptEnvironment(ts *testscript.TestScript) (env []string) {
 
 // needsOwnProcess reports whether a command cannot run in the worker.
 func needsOwnProcess(ts *testscript.TestScript, command string) bool {
-	return meshtest.Thorough() || command != "mesh-audit" || scriptField(ts, "stdin").Len() > 0
+	return command != "mesh-audit" || scriptField(ts, "stdin").Len() > 0
 }
