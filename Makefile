@@ -36,8 +36,14 @@ demo: build ## Run the plugin on the built-in demo mesh
 	$(BIN) scope --demo
 
 # make lint vets what is tested here. Collecting garbage less often saves CPU time, and the soft limit bounds the memory that this takes.
-test: ## Run the tests (MESH_AUDIT_TEST_THOROUGH=1 runs more random cases, as CI does)
-	GOGC=1600 GOMEMLIMIT=1500MiB $(GO) test -vet=off -timeout 30m $(PKGS)
+TEST := GOGC=1600 GOMEMLIMIT=1500MiB $(GO) test -vet=off -timeout 30m
+
+.PHONY: test-quick
+test-quick: ## Run the command scripts, and compare predictions with istiod's recorded output
+	$(TEST) -run '^Test(Scripts|Oracle.*|Regressions)$$' ./plugin
+
+test: ## Run all tests (MESH_AUDIT_TEST_THOROUGH=1 runs more random cases, as CI does)
+	$(TEST) $(PKGS)
 
 ##@ More checks
 
@@ -152,9 +158,10 @@ BASE    ?= $(shell date +%s)
 
 ##@ Real Istio and Kubernetes
 
+# conform caches results by the hash of the judge's binary, which must therefore not contain the commit.
 conformance-build: build ## Build istiod's generator and the conformance tools (needs the Go module proxy)
-	$(GO) build -o bin/ ./internal/dev/messages
-	cd conformance && $(GO) build -o bin/ ./cmd/...
+	$(GO) build -buildvcs=false -o bin/ ./internal/dev/messages
+	cd conformance && $(GO) build -buildvcs=false -o bin/ ./cmd/...
 
 VERSION   ?= v0.1.0
 PLATFORMS ?=
@@ -206,8 +213,7 @@ e2e-krew:
 
 e2e-build: e2e-kubernetes e2e-krew ## Build the API server, controller manager, kubectl, krew and istiod that make e2e runs, to e2e/bin
 	cd e2e && $(LINK) -ldflags '-s -w' go.etcd.io/etcd/server/v3 bin/etcd
-	cd conformance && for main in istio.io/istio/pilot/cmd/pilot-discovery istio.io/istio/istioctl/cmd/istioctl; do \
-	  $(LINK) -ldflags '-s -w' $$main ../e2e/bin/$$(basename $$main) || exit 1; done
+	cd conformance && $(LINK) -ldflags '-s -w' istio.io/istio/pilot/cmd/pilot-discovery ../e2e/bin/pilot-discovery
 
 e2e-dist:
 	$(GO) run ./internal/dev/dist -version $(VERSION) -only $$($(GO) env GOOS)/$$($(GO) env GOARCH) -o e2e/bin/dist
@@ -216,6 +222,11 @@ e2e: build ## Run the plugin against a real API server, kubectl, krew and istiod
 	$(MAKE) -j 2 e2e-dist e2e-build
 	cd e2e && $(GO) test -vet=off -count=1 -parallel 4 -timeout 30m -v $(E2E_FLAGS) .
 	cd e2e && $(GO) test -vet=off -count=1 -v ./charts
+
+.PHONY: bench-istioctl
+bench-istioctl: build e2e-build ## Compare findings, time and API requests with istioctl analyze
+	cd conformance && $(LINK) -ldflags '-s -w' istio.io/istio/istioctl/cmd/istioctl ../e2e/bin/istioctl
+	cd e2e && $(GO) test -vet=off -timeout 30m -v -run '^$$' -bench Istioctl -benchtime 1x .
 
 .PHONY: gateway-conformance
 gateway-conformance: build e2e-build ## Check predictions against the Gateway API conformance suite

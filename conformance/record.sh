@@ -12,7 +12,7 @@ first=${1:-1} last=${2:-50} bin=conformance/bin
 version=1.31
 out=testdata/oracle/$version
 make -s build
-(cd conformance && CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/judge ./cmd/genmesh)
+(cd conformance && CGO_ENABLED=0 go build -buildvcs=false -trimpath -o bin/ ./cmd/judge ./cmd/genmesh)
 rm -rf "$out" && mkdir -p "$out"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

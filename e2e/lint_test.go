@@ -16,11 +16,20 @@ import (
 	"k8s.io/client-go/restmapper"
 )
 
-// TestLint: lint finds in a cluster what it finds in the files of the project's cases,
-// each with a finding on the object that is to blame or none. istioctl analyze runs beside
-// it; docs/accuracy.md has what it tells.
+// TestLint checks that lint reports the same resources in a cluster as in its manifests.
 func TestLint(t *testing.T) {
-	c, err := startCluster(filepath.Join(scratch, "cases"), anyAccount)
+	forEachCase(t, func(name, manifests, kubeconfig string) {
+		want := lintObjects(t, kubeconfig, "-f", manifests)
+		have := lintObjects(t, kubeconfig)
+		if !slices.Equal(want, have) {
+			t.Errorf("%s: %q in files, %q in the cluster", name, want, have)
+		}
+	})
+}
+
+// forEachCase applies each mesh of testdata/cases to an empty cluster, and calls check with a file of the created resources.
+func forEachCase(t testing.TB, check func(name, manifests, kubeconfig string)) {
+	c, err := startCluster(t.TempDir(), anyAccount)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +38,6 @@ func TestLint(t *testing.T) {
 	if err != nil || len(files) < 50 {
 		t.Fatalf("%d meshes, %v", len(files), err)
 	}
-	right, named, silent, alarmed := 0, 0, 0, 0
 	for _, file := range files {
 		name := strings.TrimPrefix(file, filepath.Join(root, "testdata", "cases")+"/")
 		text, err := os.ReadFile(file)
@@ -54,33 +62,13 @@ func TestLint(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		want, have := lintObjects(t, c.kubeconfig, "-f", write(t, string(created))), lintObjects(t, c.kubeconfig)
-		if !slices.Equal(want, have) {
-			t.Errorf("%s: %q in files, %q in the cluster", name, want, have)
-		}
-		theirs := analyzeObjects(t, c.kubeconfig)
-		switch {
-		case len(want) == 0:
-			silent++
-			if len(theirs) > 0 {
-				alarmed++
-				t.Logf("%s: nothing is wrong; istioctl analyze tells of %q", name, theirs)
-			}
-		default:
-			right++
-			if slices.ContainsFunc(want, func(object string) bool { return slices.Contains(theirs, object) }) {
-				named++
-			} else {
-				t.Logf("%s: %q; istioctl analyze tells of %q", name, want, theirs)
-			}
-		}
+		check(name, write(t, string(created)), c.kubeconfig)
 		c.deleteObjects(t, objects)
 	}
-	t.Logf("istioctl analyze names the object that is to blame in %d of %d meshes, and tells of something in %d of %d where nothing is wrong", named, right, alarmed, silent)
 }
 
 // lintObjects are the objects that lint tells of, as "Kind namespace/name".
-func lintObjects(t *testing.T, kubeconfig string, args ...string) []string {
+func lintObjects(t testing.TB, kubeconfig string, args ...string) []string {
 	t.Helper()
 	out := audit(t, kubeconfig, append([]string{"lint", "-o", "json"}, args...)...)
 	var l struct {
@@ -100,27 +88,8 @@ func lintObjects(t *testing.T, kubeconfig string, args ...string) []string {
 	return slices.Compact(names)
 }
 
-// analyzeObjects are those that istioctl analyze tells of. What it says of namespaces and
-// pods is about injection, which the cases leave out.
-func analyzeObjects(t *testing.T, kubeconfig string) []string {
-	t.Helper()
-	out := analyze(t, kubeconfig)
-	var findings []struct{ Code, Level, Origin string }
-	if err := json.Unmarshal([]byte(out.stdout), &findings); err != nil {
-		t.Fatalf("%v\n%s", err, out.stderr)
-	}
-	var names []string
-	for _, f := range findings {
-		if f.Level != "Info" && !strings.HasPrefix(f.Origin, "Namespace ") && !strings.HasPrefix(f.Origin, "Pod ") && !strings.HasPrefix(f.Origin, "Deployment ") {
-			names = append(names, f.Origin)
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
 // deleteObjects empties the cluster, where nobody else ends what is deleted.
-func (c *cluster) deleteObjects(t *testing.T, objects []*unstructured.Unstructured) {
+func (c *cluster) deleteObjects(t testing.TB, objects []*unstructured.Unstructured) {
 	t.Helper()
 	mapper := restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(c.kube.Discovery()))
 	now := int64(0)

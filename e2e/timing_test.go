@@ -1,8 +1,6 @@
 package e2e
 
 import (
-	"encoding/json"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -10,63 +8,6 @@ import (
 
 // rounds is how often the time of a command is taken: the best counts.
 const rounds = 3
-
-const planted = `
-apiVersion: networking.istio.io/v1
-kind: VirtualService
-metadata: {name: planted, namespace: shop}
-spec:
-  hosts: [planted.example]
-  http:
-  - route:
-    - destination: {host: nowhere.shop.svc.cluster.local}
-`
-
-// TestAnalyze runs istioctl analyze beside us on the same mesh. It finds the
-// fault that is planted, so its analyzers really ran.
-func TestAnalyze(t *testing.T) {
-	change(t, small, planted)
-	theirs, ours := time.Hour, time.Hour
-	var analyzed, report outcome
-	for range rounds {
-		analyzed = analyze(t, small.kubeconfig)
-		theirs = min(theirs, analyzed.took)
-		report = mustAudit(t, small.kubeconfig, "scope", "-o", "json")
-		ours = min(ours, report.took)
-	}
-	p := startProxy(t, small, nil)
-	analyze(t, p.kubeconfig)
-	theirRequests := len(p.requests())
-	p = startProxy(t, small, nil)
-	mustAudit(t, p.kubeconfig, "scope", "-o", "json")
-	ourRequests := len(p.requests())
-	var findings []struct {
-		Code, Level, Origin, Message string
-	}
-	if err := json.Unmarshal([]byte(analyzed.stdout), &findings); err != nil {
-		t.Fatalf("%v\n%s%s", err, analyzed.stderr, analyzed.stdout)
-	}
-	found := false
-	codes := map[string]int{}
-	for _, f := range findings {
-		codes[f.Code+" "+f.Level]++
-		found = found || f.Code == "IST0101" && strings.Contains(f.Origin, "planted")
-	}
-	if !found {
-		t.Errorf("istioctl analyze did not find the planted fault:\n%s", analyzed.stdout)
-	}
-	t.Logf("istioctl analyze: %s, %d requests, %d findings %v; kubectl mesh-audit scope: %s, %d requests, %d proxies (best of %d)",
-		theirs.Round(time.Millisecond), theirRequests, len(findings), codes,
-		ours.Round(time.Millisecond), ourRequests, decode(t, report).Mesh.Proxies, rounds)
-}
-
-// analyze runs istioctl analyze, whose status tells of findings.
-func analyze(t testing.TB, kubeconfig string) outcome {
-	t.Helper()
-	cmd := exec.CommandContext(t.Context(), bin("istioctl"), "analyze", "-A", "--kubeconfig", kubeconfig, "-o", "json")
-	cmd.Env = command(t, kubeconfig).Env
-	return finish(t, cmd)
-}
 
 // get reads with kubectl what deploy/rbac.yaml lets the plugin read in the whole
 // cluster, of the kinds that it has: all of a kind, and what has a name by its name.

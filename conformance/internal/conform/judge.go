@@ -16,14 +16,12 @@ import (
 
 // judge runs the judge, or takes its answer from the cache.
 func (r *Runner) judge(input string, repeat int) (*report.Report, error) {
-	cached, err := r.cacheFile(input, repeat)
+	cached, err := r.cacheFile(input, fmt.Sprint("repeat ", repeat))
 	if err != nil {
 		return nil, err
 	}
-	if cached != "" {
-		if rep, err := readReport(cached); err == nil {
-			return rep, nil
-		}
+	if rep := readCached[report.Report](cached); rep != nil {
+		return rep, nil
 	}
 	answer, err := r.answer(input, repeat)
 	if err != nil {
@@ -58,8 +56,8 @@ func (r *Runner) ask(input string, args ...string) ([]byte, error) {
 	return stdout.Bytes(), nil
 }
 
-// cacheFile names where the answer for an input is kept.
-func (r *Runner) cacheFile(input string, repeat int) (string, error) {
+// cacheFile returns the file for the judge's output, or "" without a cache. The request identifies the judge's other arguments.
+func (r *Runner) cacheFile(input, request string) (string, error) {
 	if r.Cache == "" {
 		return "", nil
 	}
@@ -67,7 +65,11 @@ func (r *Runner) cacheFile(input string, repeat int) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	key := fmt.Sprintf("%s %d %v %s", r.judgeSum, repeat, r.Lenient, sum(content))
+	key := fmt.Sprintf("%s %s %v %s", r.judgeSum, request, r.Lenient, sum(content))
+	clusters, _ := os.ReadDir(input) // a file has no entries
+	for _, cluster := range clusters {
+		key += " " + cluster.Name()
+	}
 	return filepath.Join(r.Cache, sum([]byte(key))+".json"), os.MkdirAll(r.Cache, 0o755)
 }
 
@@ -85,14 +87,18 @@ func readAll(path string) ([]byte, error) {
 	return out, err
 }
 
-// readReport reads a kept answer.
-func readReport(file string) (*report.Report, error) {
+// readCached returns nil if the file is missing or damaged.
+func readCached[T any](file string) *T {
 	data, err := os.ReadFile(file)
 	if err != nil {
-		return nil, err
+		return nil
 	}
-	rep := &report.Report{}
-	return rep, json.Unmarshal(data, rep)
+	value := new(T)
+	err = json.Unmarshal(data, value)
+	if err != nil {
+		return nil
+	}
+	return value
 }
 
 // writeAside writes a file at once, so that no reader sees half of it.

@@ -3,6 +3,7 @@ package conform
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -13,21 +14,48 @@ import (
 	"github.com/mesh-audit/mesh-audit/conformance/internal/report"
 )
 
-// follow compares whole messages, and where calls are led. What istiod makes now so,
-// now otherwise counts as equal once it was.
+// follow compares the complete messages and the request routing.
+// It caches only agreement, because a difference can come from istiod's nondeterministic output.
 func (r *Runner) follow(input string) (*report.Followed, error) {
+	cmd := exec.Command(r.Messages, append(inputFlags(input), "-istio-version", report.IstioRelease)...)
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
+	messages, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("messages: %w: %s", err, tail(stderr.String()))
+	}
+	cached, err := r.cacheFile(input, "messages "+sum(messages))
+	if err != nil {
+		return nil, err
+	}
+	if out := readCached[report.Followed](cached); out != nil {
+		return out, nil
+	}
+	out, err := r.compareMessages(input, messages)
+	if err != nil {
+		return nil, err
+	}
+	agrees := len(out.Differences) == 0 && !unexplained(out.Messages)
+	if cached == "" || !agrees {
+		return out, nil
+	}
+	encoded, err := json.Marshal(out)
+	if err != nil {
+		return nil, err
+	}
+	return out, writeAside(cached, encoded)
+}
+
+// compareMessages runs the judge up to Confirm times. A message is equal if any run produces it.
+func (r *Runner) compareMessages(input string, messages []byte) (*report.Followed, error) {
 	predicted, err := os.CreateTemp("", "messages-*.json")
 	if err != nil {
 		return nil, err
 	}
-	defer os.Remove(predicted.Name())
-	cmd := exec.Command(r.Messages, append(inputFlags(input), "-istio-version", report.IstioRelease)...)
-	var stderr bytes.Buffer
-	cmd.Stdout, cmd.Stderr = predicted, &stderr
-	if err := cmd.Run(); err != nil {
-		return nil, fmt.Errorf("messages: %w: %s", err, tail(stderr.String()))
-	}
-	if err := predicted.Close(); err != nil {
+	defer func() { _ = os.Remove(predicted.Name()) }()
+	_, err = predicted.Write(messages)
+	err = errors.Join(err, predicted.Close())
+	if err != nil {
 		return nil, err
 	}
 	out, err := r.followOnce(input, predicted.Name())
