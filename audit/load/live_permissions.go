@@ -42,7 +42,10 @@ func RequiredPermissions(ctx context.Context, o LiveOptions) (*Permissions, erro
 	p := &Permissions{
 		Cluster:    append(listRules(listed), getRule("", "namespaces", nil), getRule(crdResource.Group, crdResource.Resource, crds)),
 		Namespaces: map[string][]rbacv1.PolicyRule{}, Assumed: len(istiods)+len(webhooks) == 0,
-		ConfigMaps: listRules([]liveKind{appConfigMaps}),
+		ConfigMaps: []rbacv1.PolicyRule{
+			// get exposes nothing that list does not. It covers the mesh configuration of a revision that is installed later.
+			{APIGroups: []string{""}, Resources: []string{appConfigMaps.resource}, Verbs: []string{"get", "list"}},
+		},
 	}
 	configMaps := map[string][]string{}
 	for _, c := range meshConfigNames(istiods, webhooks, o.Revision) {

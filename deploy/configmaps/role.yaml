@@ -8,4 +8,4 @@ metadata:
 rules:
   - apiGroups: [""]
     resources: [configmaps]
-    verbs: [list]
+    verbs: [get, list] # get also reads the mesh configuration of a new Istio revision
