@@ -162,14 +162,19 @@ func (s *stage) refreshComments() {
 	}
 }
 
+// commentedResource matches the start of a resource that is commented out.
+var commentedResource = regexp.MustCompile(`(?m)^[ \t]*#+[ \t]*\{?"?apiVersion"?:`)
+
 // removeIfEmpty deletes a file whose resources are all deleted, with its entry in a kustomization.
-// It keeps a directory's last file, because Git would drop the directory, and Kustomize rejects an empty kustomization.
+// It keeps a file with a commented-out resource.
+// It also keeps a directory's last file, because Git would drop the directory, and Kustomize rejects an empty kustomization.
 func (s *stage) removeIfEmpty(d *draft) {
 	if len(d.deleted) == 0 || len(d.added) > 0 || d.err != nil {
 		return
 	}
 	for i, doc := range d.documents {
-		if doc.value != nil && !d.deleted[i] {
+		isKept := doc.value != nil && !d.deleted[i]
+		if isKept || commentedResource.MatchString(doc.text) {
 			return
 		}
 	}
@@ -217,6 +222,9 @@ func (o ApplyOrder) key() string { return fmt.Sprintf("%s %t %s", o.Namespace, !
 // leadingComments matches the comments that a blank line separates from the first resource, such as a license.
 var leadingComments = regexp.MustCompile(`^(?:[ \t]*(?:#.*)?\n)*\n`)
 
+// commentLines matches all comments before a resource.
+var commentLines = regexp.MustCompile(`^(?:[ \t]*(?:#.*)?\n)*`)
+
 // trailingComments matches the unindented comments after a resource, which usually describe the next one.
 var trailingComments = regexp.MustCompile(`\n(\n*#.*(?:\n[ \t]*(?:#.*)?)*)$`)
 
@@ -224,6 +232,9 @@ var trailingComments = regexp.MustCompile(`\n(\n*#.*(?:\n[ \t]*(?:#.*)?)*)$`)
 func commentsAround(text string) (comments string) {
 	if leading := leadingComments.FindString(text); strings.Contains(leading, "#") {
 		comments = leading
+	}
+	if above := commentLines.FindString(text); commentedResource.MatchString(above) {
+		comments = above
 	}
 	if trailing := trailingComments.FindStringSubmatch(text); trailing != nil {
 		comments += trailing[1]

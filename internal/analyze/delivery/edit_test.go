@@ -19,6 +19,7 @@ func serviceManifest(name, labels string) string {
 
 func TestEditsAndDeletions(t *testing.T) {
 	const oldLabel = "    old: a\n"
+	const commentedOut = "# apiVersion: v1\n# kind: Service\n# metadata: {name: old}\n"
 	const missing = "(missing)"
 	cart := source.ID{Kind: "Service", Namespace: "shop", Name: "cart"}
 	relabel := delivery.Change{Object: cart, Edit: func(object map[string]any) {
@@ -58,6 +59,19 @@ func TestEditsAndDeletions(t *testing.T) {
 				"dev/kustomization.yaml": "resources:\n- cart.yaml\n- web.yaml\n",
 			},
 			change: deletion, changed: map[string]string{"dev/cart.yaml": missing, "dev/kustomization.yaml": "resources:\n- web.yaml\n"},
+		},
+		"commented-out document": {
+			files: map[string]string{
+				"dev/cart.yaml": serviceManifest("cart", "---\n"+commentedOut), "dev/web.yaml": serviceManifest("web", ""),
+				"dev/kustomization.yaml": "resources:\n- cart.yaml\n- web.yaml\n",
+			},
+			change: deletion, changed: map[string]string{"dev/cart.yaml": commentedOut},
+		},
+		"commented-out document and marker": {
+			files: map[string]string{
+				"dev/cart.yaml": commentedOut + "# ---\n" + serviceManifest("cart", ""), "dev/web.yaml": serviceManifest("web", ""),
+			},
+			change: deletion, changed: map[string]string{"dev/cart.yaml": commentedOut},
 		},
 		"unknown object": {files: map[string]string{"dev/web.yaml": serviceManifest("web", "")}, change: deletion, refusal: "Nothing in"},
 	} {
