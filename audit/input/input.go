@@ -64,6 +64,7 @@ type Mesh struct {
 	Templates   []result.Diagnostic // passed over in directories
 	tree        fs.FS               // the files' revision or work tree; nil: the disk, or no files
 	inject      complete.Injection  // assumed for the manifests of a single mesh
+	images      map[string][]string
 }
 
 // Misuse is an error of what was asked for, not of what was read.

@@ -154,6 +154,8 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 			c.reportUnanalyzed(ctx, base, head)
 			s.warnings = slices.Concat(c.replacedClusters(base), c.repairs, render.Warnings(c.baseRead.summary(), c.headRead.summary()))
 			c.listTrials(head)
+			base.images = c.baseRead.images()
+			head.images = c.headRead.images()
 			err = c.join(ctx, base, head)
 		}
 		if err == nil {

@@ -131,7 +131,7 @@ func (r runner) readAndAnalyze(ctx context.Context, e *settings.Environment, c *
 		}
 	}
 	d.Environment = e.Name
-	d.Warnings = slices.Concat(e.Warnings, sides.Warnings(), d.Warnings)
+	d.Warnings = slices.Concat(e.Warnings, r.promotionWarnings(ctx, e.Name, base, head), sides.Warnings(), d.Warnings)
 	return d, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/promotion"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
@@ -42,11 +43,13 @@ type Analysis func(Options) (*result.Diff, error)
 type runner struct {
 	PlanOptions
 	plan *settings.Plan
+	// promotionSources caches readPromotionSource.
+	promotionSources map[string]promotion.Environment
 }
 
 // RunAll calls Run or Accept for each environment, and combines the results.
 func RunAll(ctx context.Context, p *settings.Plan, o PlanOptions) (*Outcome, error) {
-	r := runner{o, p}
+	r := runner{o, p, map[string]promotion.Environment{}}
 	var checks []*Check
 	for i, name := range slices.Backward(p.Names) {
 		var c *Check
