@@ -257,7 +257,7 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 		f.deployed = base.Snapshot
 	}
 	defer f.noteExpiry(g)
-	err = f.checkSavedFile(g)
+	err = f.checkSavedFile(cmd.Context(), g, in)
 	if err != nil {
 		return err
 	}

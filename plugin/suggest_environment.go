@@ -27,11 +27,14 @@ func (f *suggestFlags) openTarget(ctx context.Context, g *global, in *input.Mesh
 		origin.Mesh = cmp.Or(f.deployed, in.Snapshot)
 	}
 	err = f.refuseOrWarn(g, f.environment.CheckOrigin(origin))
-	if err != nil || f.environment.Name == g.sources.Environment || f.DeclaredOnly {
+	if err != nil || f.DeclaredOnly {
 		return repository, err
 	}
-	// Only the target selects this environment, but its check will read the saved traffic too.
-	f.Traffic, err = f.environment.WithSavedTraffic(f.Traffic)
+	if f.environment.Name != g.sources.Environment {
+		// Only the target selects this environment, but its check will read the saved traffic too.
+		f.Traffic, err = f.environment.WithSavedTraffic(f.Traffic)
+	}
+	f.environment.MatchSecretHosts(repository, f.Traffic, f.deployed)
 	return repository, err
 }
 
@@ -39,8 +42,8 @@ func (f *suggestFlags) origin(g *global) update.Origin {
 	return update.Origin{Context: cmp.Or(g.context, f.traffic.server.context)}
 }
 
-// checkSavedFile keeps --save-traffic from adding another cluster's traffic to the file of an environment.
-func (f *suggestFlags) checkSavedFile(g *global) error {
+// checkSavedFile keeps --save-traffic from adding another cluster's traffic, or a Secret's value, to the file of an environment.
+func (f *suggestFlags) checkSavedFile(ctx context.Context, g *global, in *input.Mesh) error {
 	if f.saveTraffic == "" || !f.input.usesSettings(g) {
 		return nil
 	}
@@ -50,6 +53,15 @@ func (f *suggestFlags) checkSavedFile(g *global) error {
 	}
 	if err != nil {
 		return usageError("--save-traffic: %w", err)
+	}
+	if environment == nil || f.target != nil { // openTarget finds the secret values
+		return nil
+	}
+	f.environment = environment
+	err = environment.PrepareToSave(ctx, f.updateInput(g, in), f.Traffic, f.deployed)
+	if err != nil {
+		g.notef("warning: check %s for the values of Secrets before you commit it, because the repository could not be read: %v",
+			f.saveTraffic, err)
 	}
 	return nil
 }

@@ -101,7 +101,11 @@ func (f *suggestFlags) writeTraffic(g *global) error {
 	if f.saveTraffic == "" {
 		return nil
 	}
-	omitted, err := f.traffic.export.Save(f.savedFile, f.traffic.files)
+	var redact func(*savedtraffic.File) error
+	if f.environment != nil {
+		redact = f.environment.Redact
+	}
+	omitted, err := f.traffic.export.Save(f.savedFile, f.traffic.files, redact)
 	if err != nil {
 		return unreadError(fmt.Errorf("--save-traffic: %w", err))
 	}

@@ -55,7 +55,8 @@ func (v *diffView) nextStep() nextStep {
 		return orAccept(text+" Otherwise, correct or revert the policy.", "To accept the change instead")
 	case failed("lost") && v.hostsOf(isKnownLoss) == 0 && v.missingDataAdvice() != "" && v.RefreshCommand != "":
 		step := orAccept("The saved traffic data has expired, so it cannot show that these requests are unused. "+
-			"Refresh it from the environment's cluster, and commit the file with this change:", "If you know that no client sends them")
+			"Refresh it from the environment's cluster, and commit the file with this change:",
+			"If you cannot access the cluster, and know that no client sends them")
 		step.remedy = v.RefreshCommand
 		return step
 	case failed("lost") && v.hostsOf(isKnownLoss) == 0 && v.missingDataAdvice() != "":

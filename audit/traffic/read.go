@@ -2,6 +2,7 @@ package traffic
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"encoding/json"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"io"
 	"regexp"
 
+	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -80,6 +82,14 @@ func (s *Seen) parse(file string, data []byte) error {
 	}
 	s.sources = append(s.sources, &source{FileWindow: FileWindow{File: file}})
 	s.coverage = nil
+	err = s.readText(text)
+	if err != nil {
+		return cmp.Or(savedtraffic.FindConflict(text), err)
+	}
+	return nil
+}
+
+func (s *Seen) readText(text []byte) error {
 	if jsonStart.Match(text) {
 		var first struct{ Elements, Status, Data json.RawMessage }
 		err := json.NewDecoder(bytes.NewReader(text)).Decode(&first)

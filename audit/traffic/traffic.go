@@ -60,6 +60,7 @@ type Seen struct {
 	coverage      *Coverage // of the base mesh
 	// hosts has Use.Hosts for each record, in the base mesh.
 	hosts [][]string
+	ended []EndedCall
 }
 
 type destination struct {
@@ -121,6 +122,11 @@ func (s *Seen) add(r Record, seen sighting) {
 	r.Source.File = seen.source.File
 	s.addRequest(&r)
 	r.request = Request{}
+	s.store(r, seen)
+}
+
+// store adds a sighting to the record with the same key, or to a new one.
+func (s *Seen) store(r Record, seen sighting) {
 	key := recordKey{r.client(), r.destination(), r.DestinationOnly, r.unrouted, r.blackHole, r.logged && r.Host == unknown}
 	if i, found := s.distinct[key]; found {
 		s.records[i].addSighting(seen)

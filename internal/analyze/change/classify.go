@@ -127,8 +127,10 @@ type classifier struct {
 	witnesses    *dependency.Witnesses
 	// uncovered has the namespaces of the affected clients that the traffic data does not cover, by the advice for them.
 	uncovered map[string]map[string]bool
-	standIns  *standIns // nil without traffic data
-	retraced  map[dependency.ExactRequest]bool
+
+	ended    endedCalls
+	standIns *standIns // nil without traffic data
+	retraced map[dependency.ExactRequest]bool
 
 	lostCallouts func() []*reach.Difference
 	reported     map[target]reach.Set // see recordReported

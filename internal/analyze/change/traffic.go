@@ -65,6 +65,7 @@ func (c *classifier) applyEvidence(v *verdict) []*verdict {
 	if !usage.Unused.Empty() {
 		potential := v.with(usage.Unused, unused)
 		potential.witnesses = usage.Witnesses
+		c.noteEndedCalls(potential)
 		verdicts = append(verdicts, potential)
 		if v.category == broken && v.Destination.Pattern == traffic.Unregistered {
 			verdicts = append(verdicts, c.knownExceptions(potential)...)
@@ -209,6 +210,7 @@ func (c *classifier) trafficWarnings() (warnings []result.Warning) {
 		warnf("The traffic data does not cover the clients in %s, so they might use any host whose server does not report them. %s",
 			slices.Sorted(maps.Keys(c.uncovered[advice])), advice)
 	}
+	warnf("This change affects traffic that has ended, and that therefore counts as unused: %s.", slices.Sorted(maps.Keys(c.ended.affected)))
 	young, stale := c.witnesses.ShortPeriods()
 	warnf("The traffic data has less than 7 days for %s, so it can miss infrequent requests that this change affects.", young)
 	warnf("The last week of the traffic data has nothing from %s, so it can miss new requests that this change affects.", stale)

@@ -92,6 +92,23 @@ func (o *object) mayHaveVariables() bool {
 type Secrets struct {
 	values    []string          // the longest first
 	variables map[string]string // by value
+	observed  map[string]bool   // see MustImport
+}
+
+// MustImport reports an observed host that is only assumed to contain a secret value. That assumption must not remove its import.
+func (s Secrets) MustImport(host string) bool { return s.observed[host] }
+
+// add makes another value secret.
+func (s *Secrets) add(value, variable string) {
+	if slices.Contains(s.values, value) {
+		return
+	}
+	if s.variables == nil {
+		s.variables = map[string]string{}
+	}
+	s.variables[value] = variable
+	s.values = append(s.values, value)
+	slices.SortStableFunc(s.values, func(a, b string) int { return len(b) - len(a) })
 }
 
 // VariableIn returns the name of a variable whose value is in a text, or "".
@@ -141,15 +158,9 @@ const minSecretLength = 6
 // findSecrets compares the routes and policies that have variables with their versions in the mesh.
 func (sc *scanner) findSecrets() {
 	variables := map[string]string{}
-	hasVariable := func(f render.File) bool { return bytes.Contains(f.Data, []byte("${")) }
-	for _, d := range sc.deployers {
-		if len(d.Files) > 0 && len(d.view.options.Variables) == 0 && !slices.ContainsFunc(d.Files, hasVariable) {
-			continue
-		}
-		for _, o := range sc.objectsOf(d) {
-			if o.id.ConfiguresTraffic() && o.mayHaveVariables() {
-				maps.Copy(variables, sc.secretsOf(o))
-			}
+	for _, o := range sc.substitutableObjects() {
+		if o.mayHaveVariables() {
+			maps.Copy(variables, sc.secretsOf(o))
 		}
 	}
 	if len(variables) == 0 {
@@ -161,6 +172,18 @@ func (sc *scanner) findSecrets() {
 	})
 	slices.SortStableFunc(values, func(a, b string) int { return len(b) - len(a) })
 	sc.secrets = Secrets{values: values, variables: variables}
+}
+
+// substitutableObjects returns the routes and policies of the deployers that might use variables.
+func (inv *inventory) substitutableObjects() (objects []*object) {
+	hasVariable := func(f render.File) bool { return bytes.Contains(f.Data, []byte("${")) }
+	for _, d := range inv.deployers {
+		if len(d.Files) > 0 && len(d.view.options.Variables) == 0 && !slices.ContainsFunc(d.Files, hasVariable) {
+			continue
+		}
+		objects = append(objects, filter(inv.objectsOf(d), func(o *object) bool { return o.id.ConfiguresTraffic() })...)
+	}
+	return objects
 }
 
 // publicNames returns the names that every report shows, and the hosts that Sidecars already have in Git.
@@ -185,13 +208,18 @@ func (sc *scanner) publicNames() string {
 	return strings.Join(names, " ")
 }
 
-// secretsOf returns the names of an object's secret variables, by value.
-func (sc *scanner) secretsOf(o *object) map[string]string {
+// scalarsIn returns the fields of the object's spec in a mesh, as scalarsOf does.
+func (o *object) scalarsIn(mesh *snapshot.Snapshot) map[string][]string {
 	key := snapshot.Key{Kind: o.id.Kind, Namespace: o.id.Namespace, Name: o.id.Name}
 	if o.id.Kind+"."+o.id.Group == snapshot.GatewayKind {
 		key.Kind = snapshot.GatewayKind
 	}
-	deployed := scalarsOf(asJSON(sc.options.Mesh.SpecOf(key)))
+	return scalarsOf(asJSON(mesh.SpecOf(key)))
+}
+
+// secretsOf returns the names of an object's secret variables, by value.
+func (sc *scanner) secretsOf(o *object) map[string]string {
+	deployed := o.scalarsIn(sc.options.Mesh)
 	variables := map[string]string{}
 	for at, written := range scalarsOf(sc.unsubstitutedSpec(o)) {
 		substituted := filter(deployed[at], func(text string) bool { return !slices.Contains(written, text) })

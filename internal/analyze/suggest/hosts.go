@@ -70,6 +70,8 @@ func (l *hostList) add(e entry, evidence string) {
 		return
 	}
 	switch {
+	case e.namespace == "*" && l.secrets.MustImport(e.host): // --update then skips this Sidecar, and explains why
+		l.keep("*/"+e.host, evidence)
 	case l.hasVariable(e.host) && e.namespace == "*": // the input does not define it, and */* would import the whole mesh
 	case l.hasVariable(e.host):
 		l.add(entry{e.namespace, "*"}, "a needed host contains a variable, so its entire namespace is imported")

@@ -18,7 +18,7 @@ type Environment struct {
 
 	all, own   settings.File
 	input      Input
-	secrets    delivery.Secrets
+	secrets    *delivery.SecretHosts  // set by MatchSecretHosts
 	repository *delivery.Environments // nil if no manifest is written
 }
 
@@ -29,7 +29,7 @@ func EnvironmentOf(repository *delivery.Repository, in Input) (*Environment, err
 		return nil, err
 	}
 	found := repository.Environments()
-	e := &Environment{Name: cmp.Or(in.Environment, found.Selected()), all: all, input: in, repository: &found, secrets: repository.Secrets()}
+	e := &Environment{Name: cmp.Or(in.Environment, found.Selected()), all: all, input: in, repository: &found}
 	e.own, err = all.Select(e.Name)
 	return e, err
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
 	"github.com/mesh-audit/mesh-audit/internal/command/setup"
 	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
@@ -18,6 +19,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
+
+const notSaved = "warning: the traffic data was not saved, so the pull request check can fail. "
 
 // datedTraffic returns the data of a run that can be saved, or nil. It also returns the other files that the setting lacks.
 func (e *Environment) datedTraffic(run Run) (data *savedtraffic.File, otherFiles []string) {
@@ -44,13 +47,8 @@ func (e *Environment) datedTraffic(run Run) (data *savedtraffic.File, otherFiles
 
 // saveTraffic adds data to the first file of the setting that can take it. The text says what was saved, or why nothing was.
 func (e *Environment) saveTraffic(ctx context.Context, data *savedtraffic.File) (text string, err error) {
-	const notSaved = "warning: the traffic data was not saved, so the pull request check can fail. "
 	if data.IsPartial {
 		return notSaved + "The data is incomplete.", nil
-	}
-	if variable := e.secrets.VariableIn(string(data.Bytes())); variable != "" {
-		return notSaved + "The data contains the value of ${" + variable + "}, which comes from a Secret. If that value can be committed, " +
-			"add --save-traffic " + e.own.TrafficFiles()[0].Name + ". Otherwise, accept the change with diff --accept.", nil
 	}
 	var obstacles []string
 	for _, file := range e.own.TrafficFiles() {
@@ -116,7 +114,10 @@ func hasLink(dir, relative string) bool {
 func (e *Environment) writeTraffic(data *savedtraffic.File, file settings.TrafficFile) (text string, err error) {
 	watched, err := userfile.Watch(file.Name)
 	if err == nil {
-		_, err = data.Save(watched, nil)
+		_, err = data.Save(watched, nil, e.Redact)
+	}
+	if errors.As(err, new(*delivery.SecretInTrafficError)) {
+		return notSaved + "The cause is that " + err.Error() + ". Otherwise, accept the change with diff --accept.", nil
 	}
 	if err != nil {
 		return "", fmt.Errorf("the manifests were written, but the traffic data was not saved: %w", err)

@@ -1,6 +1,7 @@
 package savedtraffic
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -27,7 +28,8 @@ func Open(name string) (*File, error) {
 	}
 	f, err := parseSaved(text)
 	if err != nil {
-		return nil, fmt.Errorf("%s cannot be extended: %w. Specify another file", name, err)
+		err = cmp.Or(FindConflict(text), fmt.Errorf("%w. Specify another file", err))
+		return nil, fmt.Errorf("%s cannot be extended: %w", name, err)
 	}
 	return f, nil
 }
@@ -123,7 +125,8 @@ func merge(all []Series) (merged []Series) {
 }
 
 // Save adds the series, and the saved traffic among the inputs, to a file. It returns the names of the other inputs.
-func (f *File) Save(target *userfile.Watched, inputs []string) (omitted []string, err error) {
+// If redact is not nil, it can edit or reject the combined data.
+func (f *File) Save(target *userfile.Watched, inputs []string, redact func(*File) error) (omitted []string, err error) {
 	if err := target.Check(); err != nil {
 		return nil, err
 	}
@@ -144,6 +147,12 @@ func (f *File) Save(target *userfile.Watched, inputs []string) (omitted []string
 			return nil, err
 		default:
 			omitted = append(omitted, input)
+		}
+	}
+	if redact != nil {
+		err = redact(f)
+		if err != nil {
+			return nil, err
 		}
 	}
 	err = os.MkdirAll(filepath.Dir(name), 0o777)

@@ -40,7 +40,7 @@ func TestSaveKeepsOlderRecords(t *testing.T) {
 	} {
 		f, err := parseSaved([]byte(run))
 		if err == nil {
-			_, err = f.Save(watch(t, name), nil)
+			_, err = f.Save(watch(t, name), nil, nil)
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -70,7 +70,7 @@ func TestSaveRefusesOtherFiles(t *testing.T) {
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		_, err := (&File{}).Save(watch(t, name), nil)
+		_, err := (&File{}).Save(watch(t, name), nil, nil)
 		if after, _ := os.ReadFile(name); string(after) != text || !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: got %v and %s, want %q", text, err, after, want)
 		}

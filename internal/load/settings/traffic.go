@@ -58,6 +58,7 @@ func (s *Sources) HasTraffic() bool {
 func (s *Sources) ReadTraffic(seen *traffic.Seen, now time.Time) (*traffic.Seen, error) {
 	// Current metrics extend the saved days, as they do in the file after they are saved.
 	isExtended := seen != nil && now.Sub(seen.End()) <= trafficLifetime
+	listed := slices.Clone(s.Traffic)
 	if seen != nil {
 		s.Traffic = slices.DeleteFunc(s.Traffic, func(file TrafficFile) bool { return hasRead(seen, file.Name) })
 	}
@@ -79,7 +80,21 @@ func (s *Sources) ReadTraffic(seen *traffic.Seen, now time.Time) (*traffic.Seen,
 			file.expire(seen, now.Add(-trafficLifetime))
 		}
 	}
+	if seen != nil {
+		dropEndedCalls(seen, listed)
+	}
 	return seen, nil
+}
+
+// dropEndedCalls also applies to a file of the setting that was read for a flag, such as --save-traffic.
+func dropEndedCalls(seen *traffic.Seen, listed []TrafficFile) {
+	var names []string
+	for _, w := range seen.Windows() {
+		if slices.ContainsFunc(listed, func(file TrafficFile) bool { return source.RealPath(w.File) == source.RealPath(file.Name) }) {
+			names = append(names, w.File)
+		}
+	}
+	seen.DropEndedCalls(names)
 }
 
 func hasRead(seen *traffic.Seen, name string) bool {

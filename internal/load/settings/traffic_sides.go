@@ -6,11 +6,14 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"strings"
 	"time"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
+	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -27,9 +30,30 @@ func (c *comparison) readTraffic(ctx context.Context, e *Environment) error {
 		e.Sources.Traffic = append(e.Sources.Traffic, file)
 	}
 	if e.Sources.HasTraffic() {
+		fillPlaceholders(seen, e.Sides.Rendering.Variables)
+		dropEndedCalls(seen, e.Sources.Traffic)
 		e.Sides.Traffic = seen
 	}
 	return nil
+}
+
+// fillPlaceholders applies --var to the hosts that were saved without a Secret's value, so that they equal the rendered hosts.
+func fillPlaceholders(seen *traffic.Seen, assignments []string) {
+	if len(assignments) == 0 {
+		return
+	}
+	values := ValuesByPlaceholder(assignments)
+	seen.ReplaceHosts(func(host string) string { return naming.FillPlaceholders(host, values) })
+}
+
+// ValuesByPlaceholder returns the values of KEY=VALUE assignments as they appear in hosts.
+func ValuesByPlaceholder(assignments []string) map[string]string {
+	values := map[string]string{}
+	for _, assignment := range assignments {
+		name, value, _ := strings.Cut(assignment, "=")
+		values[source.Placeholder(name)] = strings.ToLower(value)
+	}
+	return values
 }
 
 // trafficNames returns one side's copies of the files that the check's settings list.

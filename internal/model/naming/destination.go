@@ -45,6 +45,7 @@ func (x *Resolver) findDestination(q query) *Destination {
 	d := &Destination{Hosts: x.Resolve(q.name, q.namespace), name: q.name, keys: []string{keyOf(q.name)}}
 	if !slices.ContainsFunc(d.Hosts, func(host string) bool { return !hostname.IsWildcard(host) }) {
 		d.keys = append(d.keys, q.serviceKeys()...)
+		d.Hosts = append(d.Hosts, x.resolveTemplate(q.name, q.namespace)...) // wildcards sort first
 	}
 	for _, view := range x.ViewsFor(q.namespace) {
 		d.addServices(x.Hosts(view), q)

@@ -156,6 +156,14 @@ func (s Set) Length() time.Duration {
 	return time.Unix(seconds, 0).Sub(time.Unix(0, 0)) // Sub cannot overflow
 }
 
+// Longest returns the length of the longest uninterrupted period.
+func (s Set) Longest() (longest time.Duration) {
+	for i := range s.intervals {
+		longest = max(longest, Set{intervals: s.intervals[i : i+1]}.Length())
+	}
+	return longest
+}
+
 // Observed is like Length, but omits the oldest day of daily data. The observation might have begun in its last minute.
 func (s Set) Observed() time.Duration {
 	if s.daily {

@@ -1,0 +1,101 @@
+package delivery
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/mesh-audit/mesh-audit/audit/hostname"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
+	"github.com/mesh-audit/mesh-audit/internal/model/naming"
+)
+
+// SecretHosts converts between the real hosts in traffic data and their forms in the rendered manifests,
+// where a placeholder replaces each variable from a Secret.
+type SecretHosts struct {
+	secrets   Secrets
+	values    map[string]string // by placeholder; only the secret values that are not ambiguous
+	templates map[string]string // by real host
+	public    sets.Set[string]  // the hosts and values that the repository already has in plain text
+	ambiguous sets.Set[string]  // the values of the variables that match several hosts
+	inMesh    sets.Set[string]
+	wildcards []string // of inMesh
+}
+
+// hide returns a host with placeholders instead of secret values.
+func (h *SecretHosts) hide(host string) string {
+	hidden := strings.ToLower(host)
+	switch {
+	case h.public.Has(hidden):
+		return host
+	case h.templates[hidden] != "":
+		return h.templates[hidden]
+	}
+	for _, value := range h.secrets.values {
+		for _, placeholder := range sets.List(sets.KeySet(h.values)) {
+			if h.values[placeholder] == value {
+				hidden = strings.ReplaceAll(hidden, value, placeholder)
+			}
+		}
+	}
+	if !snapshot.HasVariable(hidden) {
+		return host
+	}
+	return hidden
+}
+
+// asInMesh returns the form of an observed host that the mesh defines, or otherwise its real name.
+func (h *SecretHosts) asInMesh(host string) string {
+	actual := naming.FillPlaceholders(host, h.values)
+	forms := []string{host, actual, h.hide(host)}
+	matchesWildcard := func(form string) bool {
+		return slices.ContainsFunc(h.wildcards, func(wildcard string) bool { return hostname.Within(form, wildcard) })
+	}
+	for _, isDefined := range []func(string) bool{h.inMesh.Has, matchesWildcard} {
+		if i := slices.IndexFunc(forms, isDefined); i >= 0 {
+			return forms[i]
+		}
+	}
+	return actual
+}
+
+// SecretInTrafficError reports traffic data in which a secret value cannot be replaced.
+type SecretInTrafficError struct {
+	variable    string
+	isAmbiguous bool
+}
+
+func (e *SecretInTrafficError) Error() string {
+	if e.isAmbiguous {
+		return fmt.Sprintf("several observed hosts might contain the value of ${%s}, which comes from a Secret. "+
+			"To identify the value, add --on live or --var %[1]s=VALUE", e.variable)
+	}
+	return fmt.Sprintf("the data contains the value of ${%s}, which comes from a Secret. "+
+		"If that value can be committed, add it to the var setting", e.variable)
+}
+
+// Redact replaces the secret values in the hosts of a file. It returns a *SecretInTrafficError if one remains.
+func (h *SecretHosts) Redact(file *savedtraffic.File) error {
+	if h == nil || len(h.secrets.values) == 0 {
+		return nil
+	}
+	err := file.ReplaceHosts(h.hide)
+	if err != nil {
+		return err
+	}
+	// The file is JSON, so each label value is between quotes.
+	texts := sets.New(strings.Split(strings.ToLower(string(file.Bytes())), `"`)...)
+	remaining := strings.Join(texts.Difference(h.public).UnsortedList(), " ")
+	for _, value := range h.secrets.values {
+		variable := h.secrets.variables[value]
+		isPublic := h.public.Has(value) || snapshot.HasVariable(value) || value == source.Placeholder(variable)
+		if !isPublic && strings.Contains(remaining, strings.ToLower(value)) {
+			return &SecretInTrafficError{variable, h.ambiguous.Has(value)}
+		}
+	}
+	return nil
+}

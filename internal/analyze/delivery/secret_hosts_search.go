@@ -1,0 +1,234 @@
+package delivery
+
+import (
+	"cmp"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/mesh-audit/mesh-audit/audit/hostname"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/model/naming"
+)
+
+// HostEvidence can show the values of the variables in hosts.
+type HostEvidence struct {
+	Traffic *traffic.Seen
+	// Deployed is the cluster or snapshot without the manifests that are overlaid on it. It can be nil.
+	Deployed *snapshot.Snapshot
+	// Specified has the values of --var, and Committed those of the var setting, by placeholder.
+	Specified, Committed map[string]string
+}
+
+// MatchSecretHosts finds the secret values in the traffic data, and adds them to Secrets.
+// It renames the observed hosts to their forms in the mesh. The result is nil if the repository uses no variables.
+func (r *Repository) MatchSecretHosts(e HostEvidence) *SecretHosts {
+	s := &hostSearch{HostEvidence: e, scanner: scanner{inventory: r.inventory}, known: candidates{}, guessed: candidates{}}
+	s.findTemplates()
+	if len(s.templates)+len(e.Specified)+len(s.secrets.values) == 0 {
+		return nil
+	}
+	s.hosts = &SecretHosts{
+		values: map[string]string{}, templates: map[string]string{},
+		public: s.publicTexts(), ambiguous: sets.New[string](), inMesh: sets.New[string](),
+	}
+	s.indexHosts()
+	s.addSpecified()
+	s.guessFromTraffic()
+	s.selectValues()
+	s.hosts.secrets = s.secrets
+	e.Traffic.ReplaceHosts(s.hosts.asInMesh)
+	s.protectImports()
+	r.Warnings = append(r.Warnings, s.warnings...)
+	return s.hosts
+}
+
+// candidates has the possible values of each placeholder.
+type candidates map[string][]string
+
+func (c candidates) add(placeholder, value string) {
+	if !slices.Contains(c[placeholder], value) {
+		c[placeholder] = append(c[placeholder], value)
+	}
+}
+
+// hostSearch is the state of MatchSecretHosts.
+type hostSearch struct {
+	scanner
+	HostEvidence
+	templates      []*naming.Template
+	observed       []string // the hosts without a placeholder, other than Services
+	known, guessed candidates
+	hosts          *SecretHosts
+}
+
+// hostField matches the paths of scalarsOf that have hostnames.
+var hostField = regexp.MustCompile(`\.(hosts?|hostnames?|externalName)$`)
+
+// findTemplates collects the rendered hosts with placeholders, and the values that the same fields have in the cluster.
+func (s *hostSearch) findTemplates() {
+	for _, o := range s.substitutableObjects() {
+		if !snapshot.HasVariable(string(o.document.Text)) {
+			continue
+		}
+		deployed := o.scalarsIn(cmp.Or(s.Deployed, s.options.Mesh))
+		for at, rendered := range scalarsOf(fieldsAt(o.value(), "spec")) {
+			if hostField.MatchString(at) {
+				s.addTemplates(rendered, deployed[at])
+			}
+		}
+	}
+}
+
+func (s *hostSearch) addTemplates(rendered, deployed []string) {
+	withoutNamespace := func(host string) string { return strings.ToLower(host[strings.LastIndexByte(host, '/')+1:]) }
+	for i, host := range rendered {
+		t := naming.ParseTemplate(withoutNamespace(host))
+		if t == nil {
+			continue
+		}
+		s.templates = append(s.templates, t)
+		for j, actual := range deployed {
+			isCounterpart := i == j
+			if len(rendered) != len(deployed) {
+				isCounterpart = !t.IsBare
+			}
+			if !isCounterpart || slices.Contains(rendered, actual) || snapshot.HasVariable(actual) {
+				continue
+			}
+			for k, value := range t.Match(withoutNamespace(actual)) {
+				s.known.add(t.Placeholders[k], value)
+			}
+		}
+	}
+}
+
+// publicTexts returns the values of the var setting, and the hosts that manifests define literally.
+func (s *hostSearch) publicTexts() sets.Set[string] {
+	public := sets.New(slices.Collect(maps.Values(s.Committed))...)
+	for _, kind := range []string{"ServiceEntry", "VirtualService"} {
+		for _, o := range s.objectsOfKind(s.deployers, kind) {
+			if m := s.manifestOf(o); m != nil {
+				public.Insert(scalarsOf(m.fields)[".spec.hosts"]...)
+			}
+		}
+	}
+	return public
+}
+
+// indexHosts lists the hosts of the mesh and of the traffic data.
+func (s *hostSearch) indexHosts() {
+	observed := sets.New[string]()
+	for _, r := range s.Traffic.Records() {
+		observed.Insert(r.Host)
+	}
+	for _, call := range s.Traffic.EndedCalls() {
+		observed.Insert(call.Host)
+	}
+	s.observed = slices.DeleteFunc(sets.List(observed), snapshot.HasVariable)
+	for _, view := range mesh.New(s.options.Mesh).Views {
+		names := naming.NewHosts(view)
+		s.hosts.inMesh = s.hosts.inMesh.Union(sets.KeySet(names.ByName))
+		s.observed = filter(s.observed, func(host string) bool { return names.ServiceName(host) == "" })
+	}
+	s.hosts.wildcards = filter(sets.List(s.hosts.inMesh), hostname.IsWildcard)
+}
+
+// addSpecified adds the values of --var that are in a route, or that are the domain of an observed host.
+func (s *hostSearch) addSpecified() {
+	for placeholder, value := range s.Specified {
+		isObserved := slices.ContainsFunc(s.observed, func(host string) bool { return strings.HasSuffix("."+host, "."+value) })
+		isInUse := slices.Contains(s.secrets.values, value) || isObserved && strings.Contains(value, ".")
+		if isInUse && snapshot.HasVariable(placeholder) {
+			s.known[placeholder] = []string{value}
+		}
+	}
+}
+
+// guessFromTraffic matches the templates with unknown values to the observed hosts that the mesh lacks.
+func (s *hostSearch) guessFromTraffic() {
+	for _, t := range s.templates {
+		if t.IsBare || s.hosts.public.Has(t.Host) {
+			continue
+		}
+		for _, host := range s.observed {
+			values := t.Match(host)
+			if s.hosts.inMesh.Has(host) || s.contradictsKnown(t, values) {
+				continue
+			}
+			for i, value := range values {
+				if s.known[t.Placeholders[i]] == nil {
+					s.guessed.add(t.Placeholders[i], value)
+				}
+			}
+		}
+	}
+}
+
+func (s *hostSearch) contradictsKnown(t *naming.Template, values []string) bool {
+	for i, value := range values {
+		if known := s.known[t.Placeholders[i]]; known != nil && !slices.Contains(known, value) {
+			return true
+		}
+	}
+	return false
+}
+
+// selectValues makes every candidate secret, but replaces only the single value of a variable.
+func (s *hostSearch) selectValues() {
+	names := s.publicNames()
+	all := maps.Clone(s.known)
+	maps.Copy(all, s.guessed)
+	single := map[string]string{} // also the short and public values, which complete a template
+	for _, placeholder := range slices.Sorted(maps.Keys(all)) {
+		values := all[placeholder]
+		variable := s.variableOf(placeholder)
+		if len(values) == 1 {
+			single[placeholder] = values[0]
+		}
+		for _, value := range values {
+			if len(value) < minSecretLength || strings.Contains(names, value) || s.Committed[placeholder] == value {
+				continue
+			}
+			s.secrets.add(value, variable)
+			if len(values) > 1 {
+				s.hosts.ambiguous.Insert(value)
+			} else {
+				s.hosts.values[placeholder] = value
+			}
+		}
+		if s.guessed[placeholder] != nil && s.hosts.values[placeholder] != "" {
+			s.warnf("The value of ${%s} was inferred from the only match in the traffic data. "+
+				"To use the real value, add --on live or --var %[1]s=VALUE.", variable)
+		}
+	}
+	for _, t := range s.templates {
+		if slices.ContainsFunc(t.Placeholders, func(placeholder string) bool { return s.hosts.values[placeholder] != "" }) {
+			s.hosts.templates[naming.FillPlaceholders(t.Host, single)] = t.Host
+		}
+	}
+}
+
+// variableOf returns the name of a placeholder's variable. The output of a chart does not show it, so the usual spelling applies there.
+func (s *hostSearch) variableOf(placeholder string) string {
+	words := strings.TrimSuffix(strings.TrimPrefix(placeholder, "var-"), ".invalid")
+	return cmp.Or(s.secrets.variables[placeholder], strings.ToUpper(strings.ReplaceAll(words, "-", "_")))
+}
+
+// protectImports records the result of Secrets.MustImport.
+func (s *hostSearch) protectImports() {
+	s.secrets.observed = map[string]bool{}
+	guesses := slices.Concat(slices.Collect(maps.Values(s.guessed))...)
+	for _, r := range s.Traffic.Records() {
+		hasGuess := slices.ContainsFunc(guesses, func(value string) bool { return strings.Contains(r.Host, value) })
+		isAssumed := hasGuess || snapshot.HasVariable(r.Host)
+		if isAssumed && !r.Passthrough && s.secrets.VariableIn(r.Host) != "" {
+			s.secrets.observed[r.Host] = true
+		}
+	}
+}

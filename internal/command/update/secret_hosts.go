@@ -1,0 +1,42 @@
+package update
+
+import (
+	"context"
+
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
+	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+)
+
+// MatchSecretHosts relates the observed hosts to the hosts with variables in the manifests, and prepares Redact.
+// Both seen and deployed can be nil.
+func (e *Environment) MatchSecretHosts(repository *delivery.Repository, seen *traffic.Seen, deployed *snapshot.Snapshot) {
+	if seen == nil {
+		return
+	}
+	e.secrets = repository.MatchSecretHosts(delivery.HostEvidence{
+		Traffic: seen, Deployed: deployed,
+		Specified: settings.ValuesByPlaceholder(e.input.Rendering.Variables), Committed: settings.ValuesByPlaceholder(e.own.Values("var")),
+	})
+}
+
+// PrepareToSave calls MatchSecretHosts for a run that saves the environment's traffic without updating its manifests.
+func (e *Environment) PrepareToSave(ctx context.Context, in Input, seen *traffic.Seen, deployed *snapshot.Snapshot) (err error) {
+	e.input = in
+	e.own, err = e.all.Select(e.Name)
+	if err != nil {
+		return err
+	}
+	repository, err := Open(ctx, delivery.Everywhere(), in, true)
+	if err != nil {
+		return err
+	}
+	defer repository.Close()
+	e.MatchSecretHosts(repository, seen, deployed)
+	return nil
+}
+
+// Redact replaces the values of Secrets in traffic data, or returns an error.
+func (e *Environment) Redact(data *savedtraffic.File) error { return e.secrets.Redact(data) }
