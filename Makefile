@@ -47,6 +47,19 @@ test: ## Run all tests (MESH_AUDIT_TEST_THOROUGH=1 runs more random cases, as CI
 
 ##@ More checks
 
+COVER_DIR  := $(CURDIR)/bin/cover
+COVER_PKGS ?= $(shell $(GO) list ./... | grep -Ev '/internal/dev/|/xdstest$$' | paste -sd, -)
+
+# The scripts' workers exit after the test binary would have written a profile, so all processes write to one directory instead.
+.PHONY: cover
+cover: ## Print each package's statement coverage by all tests, including the scripts (writes bin/cover.out)
+	rm -rf '$(COVER_DIR)' && mkdir -p '$(COVER_DIR)'
+	@$(TEST) -coverpkg '$(COVER_PKGS)' -exec "env 'GOCOVERDIR=$(COVER_DIR)'" $(PKGS) -args -test.gocoverdir='$(COVER_DIR)' \
+	  > bin/cover.log || { sed 's/coverage: .*//' bin/cover.log; exit 1; }
+	$(GO) tool covdata percent -i '$(COVER_DIR)'
+	$(GO) tool covdata textfmt -i '$(COVER_DIR)' -o bin/cover.out
+	$(GO) tool cover -func bin/cover.out | tail -n 1
+
 .PHONY: test-shortcuts
 test-shortcuts: ## Run the scripts with edits.NoShortcuts, which must not change their output
 	GOGC=400 MESH_AUDIT_TEST_NO_SHORTCUTS=1 $(GO) test -vet=off -timeout 30m -run '^TestScripts$$' ./plugin

@@ -12,4 +12,15 @@
 //
 // audit.Compare lists differences, but gives no verdict. For the verdict and exit code of the diff command, call
 // [github.com/mesh-audit/mesh-audit/plugin.Main].
+//
+// # Rendering starts your program again
+//
+// Helm charts, kustomizations and other templates are rendered in child processes, which limit their time and memory.
+// Each child is your own executable ([os.Executable]), with MESH_AUDIT_RENDER_TASK in its environment.
+// An init function of this library takes over the child, so your main function does not run there and needs no setup.
+//
+// Any package that Go initializes before that function runs its init functions and variable initializers again in each child.
+// These must not read standard input or write to standard output, which carry the rendering requests and results.
+// Move other side effects, such as listening on a port or locking a file, to main.
+// The same applies on Linux to the process that supervises the command of --render.
 package meshaudit

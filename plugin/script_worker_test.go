@@ -25,6 +25,9 @@ import (
 // workerCommand is the name under which the test binary runs serveCommands.
 const workerCommand = "mesh-audit-worker"
 
+// coverageVariable names the directory to which a process of make cover writes its counters when it exits.
+const coverageVariable = "GOCOVERDIR"
+
 type commandRequest struct {
 	Dir       string
 	Args, Env []string
@@ -40,6 +43,8 @@ func serveCommands() {
 	requests, results := gob.NewDecoder(os.Stdin), gob.NewEncoder(os.Stdout)
 	os.Stdin, os.Stdout = nil, os.Stderr // a command must not read the requests or write into the results
 	defer sandbox.KeepProcesses()()
+	coverageDir := os.Getenv(coverageVariable)
+	defer func() { _ = os.Setenv(coverageVariable, coverageDir) }() // each request replaces the environment
 	for {
 		var request commandRequest
 		if requests.Decode(&request) != nil {
@@ -146,6 +151,7 @@ func startWorker(env []string) (*worker, error) {
 	w := &worker{cmd: exec.Command(workerCommand)}
 	w.cmd.Env = []string{
 		"PATH=" + os.Getenv("PATH"), "HOME=/nonexistent", "GOGC=" + commandGOGC, noShortcutsVariable + "=" + os.Getenv(noShortcutsVariable),
+		coverageVariable + "=" + os.Getenv(coverageVariable),
 	}
 	w.cmd.Env = append(w.cmd.Env, env...)
 	w.cmd.Stderr = &w.stray
