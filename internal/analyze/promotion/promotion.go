@@ -135,6 +135,9 @@ func (w workload) missingEntry(check *dependency.SidecarCheck, host string) stri
 	if svc == nil || !check.Omits(w.scope, w.proxy, dependency.Record{Host: host, Kind: dependency.Observed}) {
 		return ""
 	}
+	if snapshot.HasVariable(host) { // a placeholder matches nothing in the cluster
+		return svc.Namespace + "/*"
+	}
 	return svc.Namespace + "/" + host
 }
 

@@ -27,7 +27,10 @@ spec: {egress: [{hosts: [./*, %s]}]}
 apiVersion: networking.istio.io/v1
 kind: ServiceEntry
 metadata: {name: public, namespace: data}
-spec: {hosts: [a.example, b.example, c.example, d.example], resolution: DNS, ports: [{name: http, number: 80, protocol: HTTP}]}
+spec:
+  hosts: [a.example, b.example, c.example, d.example, bank.var-domain.invalid]
+  resolution: DNS
+  ports: [{name: http, number: 80, protocol: HTTP}]
 ---
 apiVersion: networking.istio.io/v1
 kind: ServiceEntry
@@ -44,6 +47,7 @@ func TestWarnings(t *testing.T) {
 		"host's own namespace": {"web", "web:2", "'*/a.example'", "", `"- data/a.example"`},
 		"renamed workload":     {"web-staging", "web:2", "data/a.example", "", `"- data/a.example"`},
 		"four hosts":           {"web", "web:2", "data/a.example, data/b.example, data/c.example, data/d.example", "", "for 1 more host."},
+		"secret domain":        {"web", "web:2", "data/bank.var-domain.invalid", "", `"- data/*"`},
 		"another image":        {"web", "web:3", "data/a.example", "", ""},
 		"unchanged image":      {"web", "agent:1", "data/a.example", "", ""},
 		"wildcard in staging":  {"web", "web:2", "data/*", "", ""},
