@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"k8s.io/client-go/rest"
 
 	"github.com/mesh-audit/mesh-audit/audit/demo"
 	"github.com/mesh-audit/mesh-audit/audit/input"
@@ -31,6 +32,8 @@ type inputFlags struct {
 	loaded func(*load.Result) // also receives the manifests as they are read; may be nil
 	// describeNeeds adds what the command needs to the request for its sources. It can be nil.
 	describeNeeds func(*settings.Request)
+	// listed is the cluster, if the command has already read it.
+	listed *snapshot.Snapshot
 
 	cmd            *cobra.Command
 	flags          *pflag.FlagSet
@@ -162,7 +165,7 @@ func (f *inputFlags) mesh(ctx context.Context, g *global) (*input.Mesh, error) {
 
 // meshes is like mesh, but also returns the mesh of --on without the manifests. That is nil without --on.
 func (f *inputFlags) meshes(ctx context.Context, g *global) (base, mesh *input.Mesh, err error) {
-	if f.apiStats && len(f.Remotes) == 0 && (f.Demo != "" || f.Files()) {
+	if f.apiStats && len(f.Remotes) == 0 && f.on != settings.Live && (f.Demo != "" || f.Files()) {
 		g.notef("note: --api-stats has no effect, because the mesh is read from files")
 	}
 	f.bind(g)
@@ -249,6 +252,22 @@ func (f *inputFlags) readLive(ctx context.Context, g *global) (*snapshot.Snapsho
 	if err != nil {
 		return nil, err
 	}
+	snap := f.listed
+	if snap == nil {
+		snap, err = f.listCluster(ctx, g, config)
+	}
+	if err != nil {
+		return nil, err
+	}
+	g.context = g.contextName(config)
+	g.lacksIstio = livecluster.LacksIstio(snap)
+	g.header.Cluster = livereport.Cluster(g.context, snap)
+	g.warnOfOmissions(snap)
+	return snap, nil
+}
+
+// listCluster reads the cluster without making it the subject of the report.
+func (f *inputFlags) listCluster(ctx context.Context, g *global, config *rest.Config) (*snapshot.Snapshot, error) {
 	bar := g.newProgress()
 	defer bar.done()
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
@@ -280,9 +299,5 @@ func (f *inputFlags) readLive(ctx context.Context, g *global) (*snapshot.Snapsho
 	case err != nil:
 		return nil, g.noCluster(err)
 	}
-	g.context = g.contextName(config)
-	g.lacksIstio = livecluster.LacksIstio(snap)
-	g.header.Cluster = livereport.Cluster(g.context, snap)
-	g.warnOfOmissions(snap)
 	return snap, nil
 }

@@ -9,11 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/input"
-	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
@@ -34,6 +32,9 @@ Each Sidecar lists the hosts that its workloads were observed to use, those that
 arguments or ConfigMaps, and those that routes, policies and telemetry providers require. A change
 is proposed only if the routes, clusters and endpoints of those hosts stay the same. A workload
 with less than 7 days of traffic data keeps its imports.
+
+With an environment, a Prometheus server in the cluster implies --on live, so the cluster supplies
+the workloads of remote charts. If the cluster cannot be used, the report's first line explains why.
 
 --per namespace keeps every call within a namespace. --per workload saves more, but can cut off
 more new calls. With 14 days of data, the report shows the calls that each level would have cut
@@ -107,6 +108,7 @@ type suggestFlags struct {
 	target      *delivery.Target    // of update
 	environment *update.Environment // likewise
 	deployed    *snapshot.Snapshot  // the mesh that the manifests are overlaid on; can be nil
+	invalid     []result.Diagnostic // the documents for which that mesh is used instead
 }
 
 func newSuggestCommand(g *global) *cobra.Command {
@@ -244,17 +246,12 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 	if err := f.checkSavable(); err != nil {
 		return err
 	}
-	f.input.keepManifests(&f.Manifests)
-	f.keepOverlaidSnapshot()
 	f.input.Idle = input.IdleAll
 	f.input.AssumeSidecars = f.ambient
 	f.SidecarsOnly = f.writesManifests()
-	base, in, err := f.input.meshes(cmd.Context(), g)
+	in, err := f.readMesh(cmd.Context(), g)
 	if err != nil {
 		return err
-	}
-	if base != nil {
-		f.deployed = base.Snapshot
 	}
 	defer f.noteExpiry(g)
 	err = f.checkSavedFile(cmd.Context(), g, in)
@@ -357,15 +354,6 @@ func analysisError(in *input.Mesh, err error) error {
 }
 
 func (f *suggestFlags) writesManifests() bool { return f.output == "yaml" || f.update != "" }
-
-// keepManifests collects the objects that are loaded from files.
-func (f *inputFlags) keepManifests(objects *[]runtime.Object) {
-	f.loaded = func(read *load.Result) {
-		for _, o := range read.Objects {
-			*objects = append(*objects, o.Obj)
-		}
-	}
-}
 
 func (f *suggestFlags) print(g *global, r *suggest.Report, command sizereport.Commands) error {
 	r.Context = g.context

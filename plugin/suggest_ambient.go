@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/mesh-audit/mesh-audit/audit/input"
-	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
@@ -136,17 +135,6 @@ func (f *suggestFlags) writeAmbientStep(
 		err = f.supplyCheck(ctx, g, written)
 	}
 	return cmp.Or(updateError(err), exitFor(outcome))
-}
-
-// keepOverlaidSnapshot sets deployed if -f has both a snapshot and manifests.
-func (f *suggestFlags) keepOverlaidSnapshot() {
-	next := f.input.loaded
-	f.input.loaded = func(read *load.Result) {
-		next(read)
-		if read.Saved != nil && len(read.Objects) > 0 {
-			f.deployed = read.Saved.Snapshot
-		}
-	}
 }
 
 // undeployedStep returns the plan for the mesh under an overlay if that mesh lacks an earlier step, or else nil.

@@ -48,8 +48,11 @@ func (f *suggestFlags) commands(cmd *cobra.Command, g *global, in *input.Mesh) s
 	switch {
 	case f.Demo:
 		c.Diff += " --traffic " + demoTraffic
-	case f.proxyLogs && g.sources.On != "" && !cmd.Flags().Changed("on"):
-		c.Diff += " --on " + settings.Live
+	case g.sources.On == settings.Live && !cmd.Flags().Changed("on"):
+		c.Diff += environment + " --on " + settings.Live
+		if c.Directory != "" && f.input.base == "" && update.IsCleanCheckout(cmd.Context(), c.Directory) {
+			c.Diff += " --base HEAD"
+		}
 	case c.Demo, g.sources.On != "":
 	case c.Live:
 		c.Snapshot = repeatAs(cmd, "snapshot", "namespace", "all")

@@ -18,10 +18,14 @@ func (f *suggestFlags) updateInput(g *global, in *input.Mesh) update.Input {
 	if !f.input.usesSettings(g) {
 		settingsFile = "none"
 	}
-	return update.Input{
+	request := update.Input{
 		Mesh: in.Snapshot, Rendering: settings.RenderOptionsOf(&f.input.Options.Options), InManifests: suggest.SidecarKeys(f.Manifests),
 		SettingsFile: settingsFile, Environment: g.sources.Environment,
 	}
+	if !f.Force {
+		request.Invalid = f.invalid
+	}
+	return request
 }
 
 // writeSidecars implements --update. The traffic is saved unless a write fails.

@@ -16,6 +16,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
@@ -109,6 +110,8 @@ type Options struct {
 	Input render.Options
 	// InManifests are the Sidecars that the input read from manifests.
 	InManifests map[snapshot.Key]bool
+	// Invalid are the documents of the selected environment that could not be read. Their deployers get no edit.
+	Invalid []result.Diagnostic
 
 	Environments []Environment
 	Selected     string   // the name of an environment; can be empty

@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
 // Environments describes what each environment of a repository deploys.
@@ -104,4 +105,17 @@ func (e Environments) UnrenderedCharts() (charts []string) {
 	}
 	slices.Sort(charts)
 	return slices.Compact(charts)
+}
+
+// NamespacesFromElsewhere returns the namespaces of an update that have a source which no download of a chart can supply.
+func (e Environments) NamespacesFromElsewhere(u *Update) (namespaces []string) {
+	isUnavailable := func(r release.Release) bool { return r.Chart == "" || r.InGitRepository || r.Repository == "" }
+	hasUnavailable := func(t *tenant) bool { return t.unrendered != "" && slices.ContainsFunc(t.Unrendered, isUnavailable) }
+	for id := range u.Places {
+		if slices.ContainsFunc(cmp.Or(e.own(), &view{}).tenants[id.Namespace], hasUnavailable) {
+			namespaces = append(namespaces, id.Namespace)
+		}
+	}
+	slices.Sort(namespaces)
+	return slices.Compact(namespaces)
 }

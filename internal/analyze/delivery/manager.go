@@ -1,6 +1,8 @@
 package delivery
 
 import (
+	"slices"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
@@ -36,4 +38,19 @@ func (d *deployer) manager() *result.Ref {
 		ref.Namespace = ""
 	}
 	return &ref
+}
+
+// mightDeploy is false if a running mesh shows that the workloads of a namespace do not come from an unreadable deployer.
+func (inv *inventory) mightDeploy(unreadable *deployer, namespace string) bool {
+	mesh := inv.options.Mesh
+	manager := MainManager(mesh, namespace)
+	switch {
+	case !mesh.Running(), unreadable.isAssumed(), unreadable.is(manager):
+		return true
+	case manager == nil, manager.Kind == reconciler.HelmRelease: // this proves something only if such controllers mark their workloads
+		return !slices.ContainsFunc(mesh.Workloads, func(w snapshot.Workload) bool {
+			return w.ManagedBy != nil && w.ManagedBy.Kind != reconciler.HelmRelease
+		})
+	}
+	return !slices.ContainsFunc(inv.deployers, func(d *deployer) bool { return d.is(manager) }) // it might declare an unknown controller
 }

@@ -18,7 +18,7 @@ func (pl *placer) noDeployer(c *Change) *Refusal {
 		if !d.Selected || !pl.declares(d) && !pl.hasRootInTarget(d) {
 			continue
 		}
-		if d.Failure != "" {
+		if d.Failure != "" && pl.mightDeploy(d, c.namespace()) {
 			return c.refuse("Its namespace might be deployed by %s, which cannot be rendered: %s. Fix that first.", pl.describe(d), d.Failure)
 		}
 	}

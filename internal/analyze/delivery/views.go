@@ -29,6 +29,7 @@ func (sc *scanner) scan(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	sc.markInvalid()
 	err = sc.indexObjects()
 	if err != nil {
 		return err
@@ -43,6 +44,18 @@ func (sc *scanner) scan(ctx context.Context) error {
 	sc.findSecrets()
 	sc.findUnreadEnvironment(ctx)
 	return sc.checkInput()
+}
+
+// markInvalid treats a deployer with an invalid document as one that cannot be rendered, because its controller would fail.
+func (sc *scanner) markInvalid() {
+	for i := range sc.options.Invalid {
+		invalid := &sc.options.Invalid[i]
+		for _, d := range sc.deployers {
+			if d.view == sc.input && d.Failure == "" && d.readsFile(sc.realPath(invalid.Source.File)) {
+				d.Failure = invalid.Source.String() + " is invalid"
+			}
+		}
+	}
 }
 
 func (sc *scanner) warnf(format string, args ...any) {

@@ -24,6 +24,8 @@ type coverage struct {
 	hasAmbientPair bool               // a client in the input that has no Envoy proxy uses a host in the input
 	unknownHosts   map[string]bool
 	unidentified   map[string]bool // destinations that could be any service
+
+	applicationNamespaces map[string]bool // of the clients in the input that are not gateways
 }
 
 // trafficReview reports how well the traffic data covers the mesh.
@@ -56,6 +58,7 @@ func (tr *trafficReview) observe() error {
 	seen := &coverage{
 		pairs: map[[2]string]bool{}, selected: map[[2]string]bool{}, noSidecar: map[[2]string]bool{},
 		clients: map[string]bool{}, departed: map[string]bool{}, unknownHosts: map[string]bool{}, unidentified: map[string]bool{},
+		applicationNamespaces: map[string]bool{},
 	}
 	for _, o := range tr.dependencies.Observations() {
 		clients := tr.clientsWithProxy(&o)
@@ -80,6 +83,10 @@ func (tr *trafficReview) count(seen *coverage, o *dependency.Observation, client
 		seen.unidentified[fmt.Sprintf("%q from %s (%s)", o.Host, name, cmp.Or(o.Source.String(), "traffic data"))] = true
 	}
 	seen.clients[name] = known
+	isGateway := len(clients) > 0 && slices.Contains(tr.gateways, clients[0])
+	if known && !isGateway {
+		seen.applicationNamespaces[o.Namespace] = true
+	}
 	seen.hasAmbientPair = seen.hasAmbientPair || known && defined && !o.DestinationOnly && len(clients) == 0
 	seen.hasPassthrough = seen.hasPassthrough || known && o.Passthrough
 	if !known && hasSidecars && defined {
@@ -131,14 +138,23 @@ func (tr *trafficReview) checkCoverage(c *coverage) error {
 	if tr.CheckOnly || tr.AddOnly {
 		tr.blockOnHiddenClients(unknown)
 	}
+	err := tr.checkUnseen(c, unknown)
+	if err != nil {
+		return err
+	}
+	remedy := ""
+	if len(unknown) > 0 && !tr.snap.Running() {
+		remedy = ". " + supplyWorkloads
+	}
 	matches := slices.Contains(slices.Collect(maps.Values(c.pairs)), true) || c.hasAmbientPair || tr.CheckOnly && c.hasPassthrough
 	switch {
 	case !matches:
-		return errors.New("the traffic data does not match this mesh: it shows no traffic between the workloads and the hosts in the input")
+		return errors.New("the traffic data does not match this mesh: it shows no traffic between the workloads and the hosts in the input" +
+			remedy)
 	// Cluster-wide data is fine for a repository that holds a part of the cluster, if it covers that part.
 	case len(unknown)-len(c.departed) > known && !tr.coversMostClients(known) && !tr.force:
-		return fmt.Errorf("the traffic data does not match this mesh: %d of its %d clients are not in the input (%s). "+
-			"If the data is correct, specify --force", len(unknown), len(c.clients), examples(unknown))
+		return fmt.Errorf("the traffic data does not match this mesh: %d of its %d clients are not in the input (%s)%s. "+
+			"If the data is correct, specify --force", len(unknown), len(c.clients), examples(unknown), remedy)
 	case len(unknown) > 0 && tr.CheckOnly:
 		tr.warnf("Some clients in the traffic data are not in the input: %s. Their traffic was checked only against the Sidecars that "+
 			"probably applied. Clients whose namespace has no proxies in the input were not checked.", examples(unknown))

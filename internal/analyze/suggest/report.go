@@ -59,6 +59,7 @@ type Report struct {
 
 	hasDeclined   bool
 	hasUnverified bool
+	unseen        []string // see UnseenNamespaces
 	addOnly       bool
 	inManifests   map[snapshot.Key]bool // the Sidecars that were read from files
 	dependencies  *dependency.Index

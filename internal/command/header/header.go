@@ -23,6 +23,8 @@ type Header struct {
 	Sources []settings.Sources
 	// Cluster describes the cluster from which a mesh was read, such as "context prod". It is empty if none was read.
 	Cluster string
+	// WithoutCluster is a clause that explains why the cluster of Prometheus is not part of the mesh. It can be empty.
+	WithoutCluster string
 	// Traffic describes the data of the flags.
 	Traffic []Traffic
 }
@@ -59,6 +61,9 @@ func (h *Header) MeshText() string {
 	}
 	if s.Base != "" || s.Head != "" {
 		text += ", compared with " + h.describeMesh(cmp.Or(s.Base, s.On, describeDemo(s.Demo), settings.Live))
+	}
+	if h.WithoutCluster != "" {
+		text += ", without the cluster, because " + h.WithoutCluster
 	}
 	if len(s.Unchecked) > 0 {
 		text += ". Not checked: " + strings.Join(s.Unchecked, ", ") + "."

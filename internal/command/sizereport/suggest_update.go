@@ -14,10 +14,8 @@ import (
 
 // UpdateSummary writes what --update changed, and how to deploy it.
 func UpdateSummary(p *textui.Printer, r *suggest.Report, u *delivery.Update, c Commands) {
-	if len(u.Edits) == 0 && r.HasUnverified() {
-		p.Text("No file was changed, because the Sidecars that are listed above were skipped.")
-	} else if len(u.Edits) == 0 {
-		p.Text("The content of " + delivery.Label(c.File) + " needs no change.")
+	if len(u.Edits) == 0 {
+		p.Text(unchangedText(r, c))
 	}
 	for _, e := range u.Edits {
 		if e.Objects > 0 {
@@ -44,6 +42,16 @@ func UpdateSummary(p *textui.Printer, r *suggest.Report, u *delivery.Update, c C
 	}
 	printStep(p, c.deployStep(slices.Collect(maps.Values(u.Places)), managerOf(r)))
 	printLeftovers(p, u)
+}
+
+func unchangedText(r *suggest.Report, c Commands) string {
+	switch unseen := r.UnseenNamespaces(); {
+	case r.HasUnverified():
+		return "No file was changed, because the Sidecars that are listed above were skipped."
+	case len(unseen) > 0:
+		return "No file was changed. The workloads of " + textui.Examples(unseen, fewNames) + " were not checked, because the input lacks them."
+	}
+	return "The content of " + delivery.Label(c.File) + " needs no change."
 }
 
 // printLeftovers writes what to delete after a revert that the deployer does not prune.

@@ -58,8 +58,11 @@ func (e *Environment) SupplyCheck(ctx context.Context, written *delivery.Update,
 	case len(otherFiles) > 0, !hasSetting:
 		notes = append(notes, e.trafficStep(job, data != nil && !hasSetting, otherFiles))
 	}
-	if text := e.chartsStep(job); text != "" {
-		notes = append(notes, textui.Note{Text: text})
+	if text := e.unseenWorkloadsStep(job, written); text != "" {
+		notes = append(notes, textui.Note{
+			Text: text + " Alternatively, accept this change before you commit it:",
+			Code: "kubectl mesh-audit diff --base HEAD --accept 'Verified by suggest'",
+		})
 	}
 	return notes, nil
 }
@@ -102,11 +105,20 @@ func (e *Environment) describeSettings() string {
 	return "for environment " + e.Name + " in " + e.all.Name
 }
 
-// chartsStep returns "" unless the run has seen workloads that the check cannot render.
-func (e *Environment) chartsStep(job setup.Job) string {
+// unseenWorkloadsStep returns "" unless the run has seen workloads that the check might not render.
+func (e *Environment) unseenWorkloadsStep(job setup.Job, written *delivery.Update) string {
 	if len(e.own.Values("on")) > 0 {
 		return ""
 	}
+	namespaces := e.repository.NamespacesFromElsewhere(written)
+	if len(namespaces) == 0 || !e.input.Mesh.Running() {
+		return e.chartsStep(job)
+	}
+	return "The pull request check cannot render all workloads of " + textui.Examples(namespaces, shownExamples) +
+		", so it can fail. Commit a snapshot of the cluster, and set on " + e.describeSettings() + ". Merge that edit before this change."
+}
+
+func (e *Environment) chartsStep(job setup.Job) string {
 	typed := &e.input.Rendering
 	missing := e.repository.UnrenderedCharts()
 	hasOwnCharts := !slices.Equal(typed.ChartDirs, e.own.Values("chart-dir"))

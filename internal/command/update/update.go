@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
@@ -19,6 +20,8 @@ type Input struct {
 	Rendering render.Options
 	// InManifests are the Sidecars that were read from manifests.
 	InManifests map[snapshot.Key]bool
+	// Invalid are the documents of the environment that could not be read.
+	Invalid []result.Diagnostic
 	// SettingsFile is the value of --settings, and Environment that of --environment. Both can be empty.
 	SettingsFile, Environment string
 }
@@ -30,7 +33,7 @@ func Open(ctx context.Context, target *delivery.Target, in Input, repairs bool) 
 		return nil, err
 	}
 	options := delivery.Options{
-		Mesh: in.Mesh, Input: in.Rendering, InManifests: in.InManifests, Repairs: repairs,
+		Mesh: in.Mesh, Input: in.Rendering, InManifests: in.InManifests, Invalid: in.Invalid, Repairs: repairs,
 		Selected: in.Environment, Exclude: file.Values("exclude"),
 	}
 	for _, name := range file.Environments() {

@@ -39,6 +39,9 @@ func (s *Sources) hasOwnManifests() bool {
 	return s.HasManifests() && !slices.ContainsFunc(s.Manifests, isSnapshot)
 }
 
+// HasOnlyManifests reports manifests that are not overlaid on a cluster or snapshot.
+func (s *Sources) HasOnlyManifests() bool { return s.hasOwnManifests() && s.On == "" }
+
 func sourcesOf(environment string, sides *input.Sides) Sources {
 	s := Sources{
 		Environment: environment, Manifests: slices.Concat(sides.Filenames, sides.AllKustomizations()),
