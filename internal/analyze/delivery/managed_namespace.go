@@ -19,10 +19,18 @@ func (o *object) isManagedNamespace() bool {
 
 // field returns the part of its manifest that an object comes from, or "" if that is the whole manifest.
 func (o *object) field() string {
-	if o.isManagedNamespace() {
-		return managedNamespaceField + ".labels"
+	switch {
+	case !o.isManagedNamespace():
+		return ""
+	case o.deployer.isGenerated():
+		return "spec.template." + managedNamespaceField + ".labels"
 	}
-	return ""
+	return managedNamespaceField + ".labels"
+}
+
+// isGenerated reports an Application of an ApplicationSet.
+func (d *deployer) isGenerated() bool {
+	return d.parent != nil && d.parent.Manifest.Kind == "ApplicationSet"
 }
 
 func (pl *placer) placeManagedNamespace(c *Change, namespace *object) (*placement, *Refusal) {
@@ -51,6 +59,9 @@ func (pl *placer) placeManagedNamespace(c *Change, namespace *object) (*placemen
 
 // applicationOf returns the Application that defines a Namespace, or nil if an ApplicationSet generates it.
 func (inv *inventory) applicationOf(namespace *object) *object {
+	if namespace.deployer.isGenerated() {
+		return nil
+	}
 	controller := namespace.deployer.Controller
 	for _, d := range filter(namespace.deployer.view.deployers, isSelected) {
 		for _, o := range inv.objectsOf(d) {
