@@ -25,9 +25,9 @@ func TestJourney(t *testing.T) {
 			j := w.startJourney(t, l)
 			j.run(j.next("Check pull requests")...)
 			j.merge()
-			report := j.writeSidecars()
+			j.writeSidecars()
 			j.distrustOldTraffic()
-			j.addTelemetry(report)
+			j.logOmittedHosts()
 			j.installDailyCheck()
 			j.repair()
 			j.acknowledge()
@@ -49,18 +49,17 @@ func TestJourney(t *testing.T) {
 	})
 }
 
-func (j *journey) writeSidecars() (report string) {
+func (j *journey) writeSidecars() {
 	commands := j.next("Write the Sidecars")
 	j.observe(usualMetrics)
-	report = j.run(commands...)
-	j.only(`Mesh: +environment prod .*\nTraffic: +context prod-eu`, report)
+	report := j.run(commands...)
+	j.only(`Mesh: +environment prod .* on context prod-eu.*\nTraffic: +context prod-eu`, report)
 	j.expect("the first Sidecars", j.check("main"), 0)
 	j.aside(func() { j.expectBreak("the same pull request", "main") })
 	j.run("git branch -f main")
 	j.distrustStaging(j.only(`kubectl mesh-audit suggest .*`, strings.Join(commands, "\n")))
 	j.deploy("prod")
 	j.observe(usualMetrics)
-	return report
 }
 
 // expectBreak commits the removal of a host that shop/web uses in production.
@@ -125,12 +124,19 @@ func (j *journey) forgetInvoices(age time.Duration) {
 	j.save(prodTraffic, string(edited))
 }
 
-func (j *journey) addTelemetry(report string) {
-	printed := j.only(`(?m)^  apiVersion: telemetry.istio.io/.*\n(  .*\n)+`, report)
-	j.save("apps/prod/telemetry.yaml", regexp.MustCompile(`(?m)^  `).ReplaceAllString(printed, ""))
-	j.edit("apps/prod/kustomization.yaml", "resources:\n", "${0}- telemetry.yaml\n")
+func (j *journey) logOmittedHosts() {
 	j.run(j.next("Log the omitted hosts")...)
 	j.merge()
+	j.expectLogSettings()
+}
+
+func (j *journey) expectLogSettings() {
+	j.Helper()
+	for _, sidecar := range j.list("Sidecar ") {
+		if settings := j.list("Telemetry " + sidecar.GetNamespace() + "/"); len(settings) != 1 {
+			j.Errorf("the namespace of %s has %d Telemetry resources", idOf(sidecar), len(settings))
+		}
+	}
 }
 
 func (j *journey) installDailyCheck() {
@@ -170,10 +176,14 @@ func (j *journey) updateMonthly() {
 	if after := len(j.list("Sidecar reports/")); before != 0 || after != 1 {
 		j.Errorf("a namespace had %d Sidecars without metrics, and has %d with them", before, after)
 	}
+	j.expectLogSettings()
 	j.expect("the daily check after the monthly run", j.dailyJob(), 0, "2 findings are acknowledged")
 }
 
 func (j *journey) rollBack() {
+	j.edit(shopSidecars, `(.*- )billing/.*\n`, "${0}${1}reports/* # a developer's own edit\n")
+	j.run(commitEdits)
+	j.merge()
 	j.run(j.next("Roll back")...)
 	j.merge()
 	if left := slices.Concat(j.list("Sidecar "), j.list("Telemetry ")); len(left) > 0 {
@@ -190,8 +200,8 @@ func (j *journey) moveToAmbient() {
 		}
 		j.run(commands[1:]...)
 		j.expect("a step of the migration", j.check("HEAD^"), 0)
+		j.deploy("prod")
 	}
-	j.deploy("prod") // the steps read only the repository. TestAmbientMigration deploys each one.
 	for _, workload := range journeyWorkloads {
 		if j.list("Pod " + workload)[0].GetAnnotations()["ambient.istio.io/redirection"] != "enabled" {
 			j.Errorf("%s is not in ambient mode", workload)

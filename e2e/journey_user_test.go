@@ -141,7 +141,7 @@ func (j *journey) check(base string) outcome {
 	}
 	temp := j.TempDir()
 	env = append(env, "BINARY="+plugin(), "KUBECONFIG="+temp+"/none", "RUNNER_TEMP="+temp, "STEP="+analysis.Run,
-		"GITHUB_OUTPUT="+temp+"/output", "GITHUB_STEP_SUMMARY="+temp+"/summary")
+		"XDG_CACHE_HOME="+temp, "GITHUB_OUTPUT="+temp+"/output", "GITHUB_STEP_SUMMARY="+temp+"/summary")
 	return j.shell(`BASE=git:$(git rev-parse `+base+`) origin=$(git remote get-url origin)
 git clone -q . "$RUNNER_TEMP/clone"
 cd "$RUNNER_TEMP/clone"

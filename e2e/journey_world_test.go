@@ -93,7 +93,7 @@ func idOf(o *manifest) string { return o.GetKind() + " " + o.GetNamespace() + "/
 // reconcile stands in for Flux or Argo CD: it applies a kustomization with their tracking metadata, and prunes the rest.
 // mesh-audit complete stands in for the controllers that create Pods and endpoints.
 func (w *world) reconcile(t *testing.T, kustomization string, track func(*manifest)) {
-	rendered := kubectl(t, w.kubeconfig, "kustomize", kustomization)
+	rendered := installReleases(t, kubectl(t, w.kubeconfig, "kustomize", kustomization))
 	written, err := decodeAll([]byte(rendered))
 	must(t, err)
 	completed, err := exec.CommandContext(t.Context(), plugin(), "complete", "--settings=none", "-f", write(t, rendered)).Output()
@@ -103,7 +103,8 @@ func (w *world) reconcile(t *testing.T, kustomization string, track func(*manife
 	desired := map[string]*manifest{}
 	for _, o := range objects {
 		unstructured.RemoveNestedField(o.Object, "metadata", "annotations", "mesh-audit/assumed")
-		if slices.ContainsFunc(written, func(other *manifest) bool { return idOf(other) == idOf(o) }) {
+		isFromChart := o.GetLabels()[releaseLabel] != ""
+		if !isFromChart && slices.ContainsFunc(written, func(other *manifest) bool { return idOf(other) == idOf(o) }) {
 			track(o)
 		}
 		if o.GetKind() == "Pod" {
@@ -164,18 +165,19 @@ func (w *world) logUnanswered(t *testing.T, services ...string) {
 
 // layout is the way in which a repository deploys the directory apps/ENVIRONMENT.
 type layout struct {
-	name     string
-	deployer string // a file of testdata/journey, which becomes clusters/ENVIRONMENT/apps.yaml
-	track    func(o *manifest, deployer string)
+	name            string
+	deployer        string // a file of testdata/journey, which becomes clusters/ENVIRONMENT/apps.yaml
+	hasRemoteCharts bool
+	track           func(o *manifest, deployer string)
 }
 
 var layouts = []layout{
-	{"Flux", "flux.yaml", func(o *manifest, deployer string) {
+	{name: "Flux", deployer: "flux.yaml", hasRemoteCharts: true, track: func(o *manifest, deployer string) {
 		labels := map[string]string{"kustomize.toolkit.fluxcd.io/name": deployer, "kustomize.toolkit.fluxcd.io/namespace": "flux-system"}
 		maps.Copy(labels, o.GetLabels())
 		o.SetLabels(labels)
 	}},
-	{"Argo CD", "argocd.yaml", func(o *manifest, deployer string) {
+	{name: "Argo CD", deployer: "argocd.yaml", track: func(o *manifest, deployer string) {
 		id := fmt.Sprintf("%s:%s/%s:%s/%s", deployer, o.GroupVersionKind().Group, o.GetKind(), o.GetNamespace(), o.GetName())
 		annotations := map[string]string{"argocd.argoproj.io/tracking-id": id}
 		maps.Copy(annotations, o.GetAnnotations())
@@ -196,9 +198,14 @@ func (l layout) files(t *testing.T) map[string]string {
 	files := map[string]string{
 		"apps/base/kustomization.yaml": "resources:\n- mesh.yaml\n- workloads.yaml\n", "apps/base/mesh.yaml": template("mesh.yaml"),
 	}
+	charts := serveChart(t)
 	for _, workload := range journeyWorkloads {
 		namespace, name, _ := strings.Cut(workload, "/")
-		files["apps/base/workloads.yaml"] += strings.NewReplacer("NAMESPACE", namespace, "NAME", name).Replace(template("workload.yaml"))
+		file := "workload.yaml"
+		if l.hasRemoteCharts && namespace != "billing" { // a waypoint for a chart's Service would need an edit of its values
+			file = "release.yaml"
+		}
+		files["apps/base/workloads.yaml"] += strings.ReplaceAll(forWorkload(t, file, namespace, name), "CHARTS", charts)
 	}
 	for _, environment := range []string{"prod", "staging"} {
 		files["apps/"+environment+"/kustomization.yaml"] = "resources:\n- ../base\n"

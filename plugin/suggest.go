@@ -45,7 +45,8 @@ namespace that has more than three quarters of the mesh's services.
 or a directory. In a directory, it edits each Sidecar where its hosts are set, and adds a new one
 where the namespace's workloads are deployed. It renders every environment first, and refuses a
 change that would not be deployed or that would narrow another environment. It never narrows a
-Sidecar with the annotation mesh-audit/keep-imports: "true".
+Sidecar with the annotation mesh-audit/keep-imports: "true". Instead of adding Sidecars to an Argo CD
+app of apps, it adds one Application for them.
 
 --check finds the hosts in use that a Sidecar omits, and --add-only adds only those hosts. Metrics
 often lack the host of a TCP connection. --proxy-logs then reads the last 48 hours of the access logs
@@ -153,6 +154,8 @@ func newSuggestCommand(g *global) *cobra.Command {
 	fixedCompletion(cmd, "per", string(suggest.PerNamespace), string(suggest.PerWorkload))
 	flags.StringVar(&f.update, "update", "", "Write the Sidecars to this file or directory, or the next step of --ambient to this directory")
 	flags.BoolVar(&f.AddOnly, "add-only", false, "With --update or -o yaml, only add the hosts that existing Sidecars omit")
+	flags.BoolVar(&f.AccessLogs, "access-logs", false,
+		"Write a Telemetry resource that logs passthrough traffic with each namespace's Sidecars")
 	flags.BoolVar(&f.proxyLogs, "proxy-logs", false, "Read the istio-proxy logs of workloads with passthrough traffic, to name its hosts")
 	flags.BoolVar(&f.ambient, "ambient", false, "Plan a verified migration from sidecars to ambient mode")
 	flags.BoolVar(&f.Exact, "exact", false, "List every egress host in the generated Sidecars instead of using NAMESPACE/* or ./*")
@@ -188,6 +191,8 @@ func (f *suggestFlags) validate(g *global, flags *pflag.FlagSet) error {
 		return usageError("--update cannot be combined with --check, --canary or -o")
 	case f.AddOnly && (!f.writesManifests() || flags.Changed("canary")):
 		return usageError("--add-only requires --update or -o yaml, and cannot be combined with --canary")
+	case f.AccessLogs && (f.CheckOnly || flags.Changed("canary")):
+		return usageError("--access-logs cannot be combined with --check or --canary")
 	case f.proxyLogs && !hasTraffic:
 		return usageError("--proxy-logs requires --prometheus or --traffic, because the metrics show which logs to read")
 	case f.proxyLogs && !g.sources.Cluster:

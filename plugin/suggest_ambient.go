@@ -23,7 +23,7 @@ import (
 
 // validateAmbient rejects the flags that apply only to Sidecars.
 func (f *suggestFlags) validateAmbient(flags *pflag.FlagSet) error {
-	for _, name := range []string{"check", "canary", "top", "exact", "add-only", "proxy-logs"} {
+	for _, name := range []string{"check", "canary", "top", "exact", "add-only", "proxy-logs", "access-logs"} {
 		if f.ambient && flags.Changed(name) {
 			return usageError("--ambient cannot be combined with --%s", name)
 		}

@@ -95,7 +95,7 @@ func generatedFile(in *input.Mesh) string {
 var outputFlags = []string{"check", "declared-only", "update", "add-only"}
 
 // proposalFlags select or rank the proposals, so they do not apply to --check.
-var proposalFlags = []string{"per", "exact", "canary", "top", "pushes"}
+var proposalFlags = []string{"per", "exact", "canary", "top", "pushes", "access-logs"}
 
 // repeatCommand returns a command line for the same proposals, without the flags that choose the output.
 func repeatCommand(cmd *cobra.Command) string {

@@ -32,7 +32,7 @@ func (f *suggestFlags) updateInput(g *global, in *input.Mesh) update.Input {
 func (f *suggestFlags) writeSidecars(
 	ctx context.Context, g *global, sidecars *update.Sidecars, r *suggest.Report, commands sizereport.Commands,
 ) error {
-	written, err := sidecars.Write(r)
+	written, err := sidecars.Write(ctx, r)
 	if written == nil {
 		return updateError(err)
 	}

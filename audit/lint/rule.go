@@ -103,6 +103,7 @@ var Rules = []*Rule{
 	meshSettingIgnored,
 	podsNeedRestart,
 	namespaceNotDiscovered,
+	telemetryOverridden,
 	needsWaypoint,
 	waypointUnusable,
 	gatewayBypassesWaypoint,

@@ -123,6 +123,7 @@ func DiffForCheck(ctx context.Context, base, head Side, check *Check, o Options)
 	err = access.AddChanges(ctx, d, a.comparison) // last, because it refers to d.Calls by position
 	d.Gaps = append(d.Gaps, slices.Concat(explained(), a.trafficGaps())...)
 	a.addRejections(d, base, head)
+	d.Warnings = append(d.Warnings, orphanedSidecars(base.Mesh, head.Mesh)...)
 	hideSecretNumbers(d, base.Mesh, reach.Base)
 	hideSecretNumbers(d, head.Mesh, reach.Head)
 	return d, a.dependsOnReadiness || a.comparison == nil, err

@@ -33,6 +33,10 @@ type Change struct {
 	Originals []Original
 	// Instruction tells a user how to make the change, such as "set the label a=b". It can be empty, and has no value of an original.
 	Instruction string
+
+	isLogSetting bool
+	// createsDirectory is the path of a new Application's directory. It is empty for other changes.
+	createsDirectory string
 }
 
 // Original is an object whose spec must be literal, because a copy would keep today's values.
@@ -96,6 +100,8 @@ type Refusal struct {
 	SharedPath, SharedWith string
 	// Definition and Field are those of a Place. Both can be empty.
 	Definition, Field string
+	// ManifestToAdd is a resource that the remedy asks the user to add. It can be empty.
+	ManifestToAdd string
 
 	needsOnlyPermission bool // of an AppProject
 }
@@ -171,7 +177,12 @@ type placement struct {
 	// application is set if existing is a Namespace that Argo CD derives from it.
 	application *object
 	// fallbacks are the other deployers that can take a new object.
-	fallbacks []*placement
+	fallbacks  []*placement
+	isIndirect bool // see candidate
+	// follows is the new Sidecar whose place a log setting shares. It can be nil.
+	follows *placement
+	// workloads are the namespace's Applications, if the object awaits a place from planApplication.
+	workloads tenants
 	// text is the manifest of a new object, with the annotations that its deployer needs.
 	text string
 }

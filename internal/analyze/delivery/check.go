@@ -48,7 +48,8 @@ func (s *stage) check(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("cannot render the changed files: %w", err)
 		}
-		comparisons = append(comparisons, s.pair(slices.Concat(v.deployers, s.newDeployers(v, rendered, isNew)), rendered, byInput)...)
+		earlier := slices.Concat(v.deployers, s.newDeployers(v, rendered, isNew), s.findApplication(v, rendered))
+		comparisons = append(comparisons, s.pair(earlier, rendered, byInput)...)
 	}
 	s.adoptNewReader(comparisons)
 	for _, c := range comparisons {
@@ -148,7 +149,7 @@ func (s *stage) adoptNewReader(comparisons []*comparison) {
 		s.general.twin = readers[0].before
 	}
 	for _, c := range comparisons {
-		isUnreferenced := c.before.isPlain() && c.before.view.environment == "" && c.before.view != s.input
+		isUnreferenced := c.before.isPlain() && !s.deploysLooseFiles(c.before.view)
 		if isUnreferenced && c.before != s.general.twin {
 			c.placements = filter(c.placements, func(p *placement) bool { return p.deployer != s.general })
 		}
@@ -320,7 +321,7 @@ func (c *comparison) checkEdit(p *placement, diff difference) (id source.ID, pro
 		c.describe(c.before), p.methods[0].file.name)
 }
 
-// checkAddition allows added labels and annotations, and a prefix or suffix on a Sidecar's name.
+// checkAddition allows added labels and annotations, and a prefix or suffix on a name that nothing refers to.
 func (c *comparison) checkAddition(p *placement, diff difference) (id source.ID, problem string) {
 	var wanted map[string]any
 	if err := kyaml.Unmarshal([]byte(p.Manifest), &wanted); err != nil {
@@ -334,7 +335,8 @@ func (c *comparison) checkAddition(p *placement, diff difference) (id source.ID,
 		if other.Kind != p.Object.Kind || diff.before[other] != nil || !strings.Contains(other.Name, p.Object.Name) {
 			continue
 		}
-		if isSidecar(other) && other.Namespace == p.Object.Namespace && hasContent(value, wanted) {
+		mayBeRenamed := p.belongsWithSidecars() || p.createsDirectory != ""
+		if mayBeRenamed && other.Namespace == p.Object.Namespace && hasContent(value, wanted) {
 			return other, ""
 		}
 		similar = append(similar, other.String())

@@ -11,15 +11,29 @@ import (
 // controllerSpec has the fields of an Application or a Flux resource that rendering does not need.
 type controllerSpec struct {
 	Project     string
+	Source      applicationSource
+	Sources     []applicationSource
 	Destination destination
 	SyncPolicy  struct {
-		Automated   *struct{ Enabled *bool }
+		Automated *struct {
+			Enabled         *bool
+			Prune, SelfHeal bool
+		}
 		SyncOptions []string
 	}
 
 	TargetNamespace string
 	DependsOn       []struct{ Name, Namespace string }
 	Install         struct{ CreateNamespace bool }
+}
+
+type applicationSource struct {
+	RepoURL, Path  string
+	TargetRevision any // an unquoted chart version is a number
+	Directory      struct {
+		Recurse bool
+		Include string
+	}
 }
 
 type destination struct{ Name, Server, Namespace string }
@@ -35,6 +49,8 @@ func (d *deployer) spec() *controllerSpec {
 
 func (d *deployer) isApplication() bool { return d.Manifest.Kind == reconciler.ArgoApplication }
 
+func (d *deployer) projectName() string { return cmp.Or(d.spec().Project, "default") }
+
 // targetNamespace can be empty.
 func (d *deployer) targetNamespace() string {
 	if d.Manifest.Kind == reconciler.FluxHelmRelease {
@@ -45,9 +61,7 @@ func (d *deployer) targetNamespace() string {
 
 // noPruning returns why removed resources stay in the cluster, or "".
 func (d *deployer) noPruning() string {
-	automated := d.spec().SyncPolicy.Automated
-	isManual := automated == nil || automated.Enabled != nil && !*automated.Enabled
-	if d.NoPruning == "" && d.isApplication() && isManual {
+	if d.NoPruning == "" && d.isApplication() && d.automatedPolicy() == nil {
 		return "Application " + d.Manifest.Name + " prunes only if a manual sync requests it"
 	}
 	return d.NoPruning

@@ -43,6 +43,7 @@ type deployer struct {
 	isCounted  bool
 	isRepeated bool // see markRepeated
 	isUnused   bool // see markUnused
+	isPlanned  bool // see newApplication
 	// twin is the controller or enclosing kustomization that deploys this root, if a view did not show it. It can be nil.
 	twin *deployer
 	// parent deploys the controller. It can be nil.
@@ -198,7 +199,7 @@ func (w *workTree) describe(d *deployer) string {
 		if reconciler.IsKind(ref.Kind) {
 			text = reconciler.Describe(&ref)
 		}
-		if d.view.environment == "" {
+		if d.view.environment == "" && !d.isPlanned {
 			text += " (" + w.nameOf(w.realPath(ref.Source.File)) + ")"
 		}
 	}

@@ -34,9 +34,10 @@ type draft struct {
 // stage has the drafts of a batch, by path.
 type stage struct {
 	*placer
-	comments Comments
-	drafts   map[string]*draft
-	failures failures
+	comments    Comments
+	drafts      map[string]*draft
+	failures    failures
+	application *newApplication // can be nil
 }
 
 // newStage applies the first method of each placement.
@@ -96,7 +97,12 @@ func (s *stage) apply(d *draft, p *placement, m method) (err error) {
 			s.draftOf(m.list, p).editList("resources", func(items []any) []any { return append(items, path.Base(d.path)) })
 		}
 		d.added = append(d.added, p)
-		p.text, err = annotated(p.Manifest, s.syncAnnotations(p))
+		if p.createsDirectory == "" {
+			p.text, err = annotated(p.Manifest, s.syncAnnotations(p))
+		} else {
+			p.text = p.Manifest
+			s.draftOf(s.fileAt(path.Join(p.createsDirectory, "README.md")), p).texts[0] = directoryReadme
+		}
 	case editHosts:
 		if d.hosts[m.position.document] == nil {
 			d.hosts[m.position.document] = map[int]listenerHosts{}
@@ -264,7 +270,8 @@ func (s *stage) finish(d *draft) (err error) {
 	header := ""
 	if s.comments != nil && d.fields == nil && len(parts) > 0 {
 		header, parts[0].text = s.comments.CutHeader(parts[0].text)
-		if header == "" && !d.hasResources() {
+		getsSidecars := slices.ContainsFunc(d.added, (*placement).belongsWithSidecars)
+		if header == "" && !d.hasResources() && getsSidecars {
 			header = s.comments.Header()
 		}
 	}
@@ -321,24 +328,26 @@ func ordersOf(d *document) (orders []ApplyOrder) {
 }
 
 func (d *draft) withAdded(parts []part) []part {
-	var added []part
+	var added, others []part
 	for _, p := range d.added {
 		next := part{text: p.text}
 		if isSidecar(p.Object) {
 			next.sidecars = []ApplyOrder{{p.Object.Namespace, p.Object.Name, p.HasSelector}}
+			added = append(added, next)
+		} else {
+			others = append(others, next)
 		}
-		added = append(added, next)
 	}
 	slices.SortStableFunc(added, func(a, b part) int { return slices.CompareFunc(a.sidecars, b.sidecars, ApplyOrder.Compare) })
 	hadSidecars := slices.ContainsFunc(parts, func(p part) bool { return len(p.sidecars) > 0 })
 	for _, next := range added {
 		index := len(parts)
-		if hadSidecars && len(next.sidecars) > 0 {
+		if hadSidecars {
 			index = insertionIndex(parts, next.sidecars[0])
 		}
 		parts = slices.Insert(parts, index, next)
 	}
-	return parts
+	return append(parts, others...)
 }
 
 // insertionIndex returns the index for a new Sidecar. Even in an unsorted file, a namespace's Sidecar follows its workload Sidecars.

@@ -94,11 +94,17 @@ func (e Environments) Renderings(name string) (list []render.Options) {
 	return list
 }
 
-// UnrenderedCharts returns the names of the selected environment's charts that are not available.
+// UnrenderedCharts returns the names of the selected environment's charts that are not available, and that might deploy sidecars.
 func (e Environments) UnrenderedCharts() (charts []string) {
+	hasProxies := map[string]bool{"": true} // by namespace, which can be unknown
+	for _, namespaces := range e.inventory.inMesh {
+		for namespace, hasProxy := range namespaces {
+			hasProxies[namespace] = hasProxies[namespace] || hasProxy
+		}
+	}
 	for _, d := range filter(cmp.Or(e.own(), &view{}).deployers, isSelected) {
 		for i := range d.Unrendered {
-			if r := &d.Unrendered[i]; r.Chart != "" && !r.ControlPlane {
+			if r := &d.Unrendered[i]; r.Chart != "" && !r.ControlPlane && !r.MayBeIstio() && hasProxies[r.Namespace] {
 				charts = append(charts, r.Chart)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -171,7 +172,8 @@ func (f *file) validateSidecars() error {
 			lines[m.id] = m.line
 		}
 	}
-	if f.hasResources() && len(lines) == 0 {
+	hasLogSettings := slices.ContainsFunc(slices.Collect(maps.Keys(f.positions)), isTelemetry)
+	if f.hasResources() && len(lines) == 0 && !hasLogSettings {
 		return fmt.Errorf("%s has other content, but no Sidecar. Specify a file of Sidecars, a directory or a new file", f.name)
 	}
 	return nil

@@ -107,3 +107,9 @@ func (inv *inventory) inputHasRoots() bool {
 	hasRoot := func(d *deployer) bool { return !d.isPlain() }
 	return inv.input != nil && (inv.input.environment != "" || slices.ContainsFunc(inv.input.deployers, hasRoot))
 }
+
+// deploysLooseFiles reports whether a view shows that its manifests are deployed even if no controller refers to them.
+// Only an Application can deploy to the cluster of an environment that is selected by its destination.
+func (inv *inventory) deploysLooseFiles(v *view) bool {
+	return (v == inv.input || v.environment != "") && v.options.Destination == ""
+}

@@ -28,6 +28,7 @@ type inventory struct {
 
 	objects         map[source.ID][]*object // of the active deployers
 	sidecars        map[string][]*object    // by namespace
+	telemetries     map[string][]*object    // by namespace
 	workloads       map[string][]*object    // by namespace
 	besideWorkloads map[string][]*deployer  // by namespace; see indexOtherSources
 	controllers     map[source.ID]bool      // without their API group

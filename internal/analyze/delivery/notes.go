@@ -25,9 +25,8 @@ func (s *stage) noteOnSharing(p *placement) string {
 // noteOnDeployer returns a condition for deploying a change that rendering cannot check.
 func (s *stage) noteOnDeployer(p *placement) string {
 	d := p.deployer.evidence()
-	isDeployed := d.view == s.input || d.view.environment != ""
 	switch {
-	case d.isPlain() && p.deployer == s.general && !isDeployed:
+	case d.isPlain() && p.deployer == s.general && !s.deploysLooseFiles(d.view):
 		return s.noteOnUndeployedTarget()
 	case d.isAssumed() && s.IsDir && d.view.environment == "":
 		return "No release, Flux or Argo CD resource refers to these files. mesh-audit assumes that you deploy the directory of each."

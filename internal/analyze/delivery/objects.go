@@ -102,6 +102,7 @@ var sidecarKind = regexp.MustCompile(`kind["']?\s*:\s*["']?Sidecar\b`)
 func (sc *scanner) indexObjects() error {
 	sc.objects = map[source.ID][]*object{}
 	sc.sidecars = map[string][]*object{}
+	sc.telemetries = map[string][]*object{}
 	sc.controllers = map[source.ID]bool{}
 	sc.workloads = map[string][]*object{}
 	for _, d := range sc.active {
@@ -168,6 +169,8 @@ func (sc *scanner) index(o *object) error {
 	switch {
 	case o.sidecar != nil:
 		sc.sidecars[o.id.Namespace] = append(sc.sidecars[o.id.Namespace], o)
+	case isTelemetry(o.id):
+		sc.telemetries[o.id.Namespace] = append(sc.telemetries[o.id.Namespace], o)
 	case render.IsController(o.document) && sc.hasRootInTarget(o.deployer):
 		sc.controllers[source.ID{Kind: o.id.Kind, Namespace: o.id.Namespace, Name: o.id.Name}] = true
 	case isWorkload(o.id):

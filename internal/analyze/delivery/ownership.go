@@ -126,12 +126,12 @@ func (pl *placer) checkUnshared(c *Change, d *deployer, f *file) *Refusal {
 }
 
 // mustSpare is false for a deployer that the change may affect. Unlike other changes, Sidecars have no patch to fall back on.
-func (c *Change) mustSpare(d *deployer) bool { return c.Hosts == nil || !d.isUnused }
+func (c *Change) mustSpare(d *deployer) bool { return !c.belongsWithSidecars() || !d.isUnused }
 
 // refuseShared refuses a change to a file or directory that other deployers read.
 func (pl *placer) refuseShared(c *Change, d *deployer, name string, sharers []*deployer) *Refusal {
 	remedy := ownKustomization
-	if c.Hosts == nil && !d.evidence().isAssumed() {
+	if !c.belongsWithSidecars() && !d.evidence().isAssumed() {
 		own := "an overlay that lists " + pl.labelOf(d.root.dir) + " in its resources"
 		if d.root.layout == render.PlainFiles {
 			own = "a copy of " + pl.labelOf(d.root.dir) + ", or an overlay of it once it has a kustomization.yaml"

@@ -22,18 +22,45 @@ func (pl *placer) placeAddition(c *Change, suffix string) (*placement, *Refusal)
 		return nil, pl.notDefined(c)
 	}
 	candidates := pl.candidatesFor(c.namespace())
+	if !c.belongsWithSidecars() {
+		candidates = filter(candidates, func(at *candidate) bool { return !pl.isSidecarApplication(at.near.deployer) })
+	}
 	refusal := cmp.Or(pl.cannotCopy(c), pl.checkOneEnvironment(c, candidates))
 	if refusal != nil {
 		return nil, refusal
 	}
-	var usable []*placement
+	usable, refusal := pl.usablePlaces(c, candidates, suffix)
+	// A log setting goes where the Sidecars are, unless their file cannot be written.
+	isForbidden := c.isLogSetting && refusal != nil && refusal.needsOnlyPermission && candidates[0].near.sidecar != nil
+	if isForbidden && (len(usable) == 0 || usable[0].deployer != candidates[0].near.deployer) {
+		return nil, refusal
+	}
+	if c.belongsWithSidecars() && pl.IsDir {
+		var rejected *Refusal
+		usable, rejected = pl.avoidAppOfApps(c, suffix, usable)
+		refusal = cmp.Or(rejected, refusal)
+	}
+	switch {
+	case len(usable) == 0 && refusal == nil:
+		return nil, pl.noDeployer(c)
+	case len(usable) == 0:
+		return nil, refusal
+	case pl.unreadable != "" && c.Hosts != nil:
+		return nil, c.refuse("A file in %s cannot be edited, and might already define it. Fix that file, or specify another path.", pl.label())
+	}
+	usable[0].fallbacks = usable[1:]
+	return usable[0], nil
+}
+
+// usablePlaces returns the candidates that can take a new object, and the most helpful refusal of the others.
+func (pl *placer) usablePlaces(c *Change, candidates []*candidate, suffix string) (usable []*placement, refusal *Refusal) {
 	for _, at := range candidates {
 		// A guess cannot stand in for a controller that refuses.
 		isGuess := !hasController(at.near.deployer) && hasController(candidates[0].near.deployer) && at.near.deployer != pl.general
 		if isGuess || len(usable) == maxPlaces {
 			continue
 		}
-		p := &placement{Change: c, deployer: at.near.deployer}
+		p := &placement{Change: c, deployer: at.near.deployer, isIndirect: at.isIndirect}
 		unwritable := pl.addFiles(p, at, suffix)
 		if len(p.methods) == 0 {
 			refusal = cmp.Or(refusal, unwritable)
@@ -46,16 +73,7 @@ func (pl *placer) placeAddition(c *Change, suffix string) (*placement, *Refusal)
 			refusal = rejected
 		}
 	}
-	switch {
-	case len(candidates) == 0:
-		return nil, pl.noDeployer(c)
-	case len(usable) == 0:
-		return nil, refusal
-	case pl.unreadable != "" && c.Hosts != nil:
-		return nil, c.refuse("A file in %s cannot be edited, and might already define it. Fix that file, or specify another path.", pl.label())
-	}
-	usable[0].fallbacks = usable[1:]
-	return usable[0], nil
+	return usable, refusal
 }
 
 // addFiles adds a method for each file of a deployer that can take a new object, and explains why the last cannot.
@@ -77,7 +95,7 @@ func (pl *placer) addFiles(p *placement, place *candidate, suffix string) *Refus
 	if !pl.IsDir {
 		return pl.addFile(p, pl.file, nil)
 	}
-	if near.sidecar != nil && p.Hosts != nil {
+	if near.sidecar != nil && p.belongsWithSidecars() {
 		pl.addFile(p, pl.fileAt(near.path), nil)
 	}
 	name := p.namespace() + "-" + suffix + ".yaml"
@@ -100,7 +118,7 @@ func (pl *placer) addFiles(p *placement, place *candidate, suffix string) *Refus
 	if pl.needsKustomization(d) {
 		return pl.addFile(p, pl.fileAt(path.Join(at.dir, p.namespace()+".yaml")), pl.fileAt(path.Join(at.dir, "kustomization.yaml")))
 	}
-	if d.evidence().isAssumed() && p.Hosts != nil && !place.isIndirect {
+	if d.evidence().isAssumed() && p.belongsWithSidecars() && !place.isIndirect {
 		short := path.Join(at.dir, p.namespace())
 		if isRegularFile(short+".yml") && !isRegularFile(short+".yaml") {
 			pl.addFile(p, pl.fileAt(short+".yml"), nil)

@@ -31,13 +31,13 @@ func TestPlaceOfANewSidecar(t *testing.T) {
 			files: with(appOfApps, tree{"prod/web.yaml": resource("argoproj.io/v1alpha1", "ApplicationSet", "argocd", "all",
 				"generators: [{list: {elements: [{app: web}]}}], template: {metadata: {name: '{{app}}'}, "+
 					"spec: {source: {repoURL: 'https://charts.invalid', chart: web}, destination: {namespace: shop}}}")}),
-			file: "prod/shop-new.yaml",
+			file: "prod/sidecars-prod/shop-new.yaml",
 		},
 		"release before a Job": {
 			files: with(appOfApps, tree{
 				"seed.yaml": argo("seed", "path: jobs", "in-cluster", "shop", ""), "jobs/all.yaml": resource("batch/v1", "Job", "shop", "seed", ""),
 			}),
-			command: command{target: "."}, file: "prod/shop-new.yaml",
+			command: command{target: "."}, file: "sidecars-prod/shop-new.yaml",
 		},
 		"next place after a project": {
 			files: with(appOfApps, tree{
@@ -51,7 +51,7 @@ func TestPlaceOfANewSidecar(t *testing.T) {
 				"prod/web.yaml":   inWave(argo("web", "chart: web", "in-cluster", "shop", createsNamespace), "3"),
 				"prod/istio.yaml": argo("istio", "chart: base", "in-cluster", "istio-system", ""),
 			}),
-			file: "prod/shop-new.yaml", content: `SkipDryRunOnMissingResource=true\s+argocd.argoproj.io/sync-wave: "4"`,
+			file: "prod/sidecars-prod.yaml", content: `argocd.argoproj.io/sync-wave: "4"`,
 		},
 		"with the Sidecar that it relieves": {
 			files: with(appOfApps, tree{"prod/all.yaml": inWave(strings.Replace(sidecar("./*"), "default", "all", 1), "-1")}),
@@ -84,7 +84,7 @@ func TestPlaceOfANewSidecar(t *testing.T) {
 				"prod/root.yaml":     argo("root", "path: prod/apps", "in-cluster", "argocd", ""),
 				"prod/apps/web.yaml": appOfApps["prod/web.yaml"],
 			},
-			file: "prod/apps/shop-new.yaml",
+			file: "prod/sidecars-apps/shop-new.yaml",
 		},
 		"scratch file": {
 			files:   tree{"all.yaml": flux("a", "./", "") + flux("b", "./", "") + web, ".gitignore": "tmp/\n", "tmp/notes": "a"},

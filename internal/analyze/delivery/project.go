@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bmatcuk/doublestar/v4"
+
 	"github.com/mesh-audit/mesh-audit/internal/load/render/appset"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
@@ -15,6 +17,7 @@ import (
 // See IsResourcePermitted in its pkg/apis/application/v1alpha1/app_project_types.go.
 
 type projectSpec struct {
+	SourceRepos                                            []string
 	Destinations                                           []destination
 	NamespaceResourceWhitelist, NamespaceResourceBlacklist []groupKind
 }
@@ -29,7 +32,7 @@ func (inv *inventory) projectOf(d *deployer) *object {
 	var versions []*object
 	for _, v := range append([]*view{d.view}, inv.views...) {
 		if len(versions) == 0 && (v == d.view || v.environment == "") {
-			versions = filter(v.projects, func(o *object) bool { return o.id.Name == cmp.Or(d.spec().Project, "default") })
+			versions = filter(v.projects, func(o *object) bool { return o.id.Name == d.projectName() })
 		}
 	}
 	if related := filter(versions, func(o *object) bool { return o.deployer.topmost() == d.topmost() }); len(related) > 0 {
@@ -57,6 +60,12 @@ func (pl *placer) checkProject(p *placement) *Refusal {
 	wanted := d.spec().Destination
 	wanted.Namespace = p.Object.Namespace
 	edits := slices.Concat(resource.Spec.editsForKind(p.Object), resource.Spec.editsForDestination(wanted, d.Destination == ""))
+	usesRepository := func(other *deployer) bool {
+		return other.projectName() == d.projectName() && other.spec().Source.RepoURL == d.spec().Source.RepoURL
+	}
+	if d.isPlanned && d.spec().Source.RepoURL != unknownRepository && !slices.ContainsFunc(d.view.deployers, usesRepository) {
+		edits = append(edits, resource.Spec.editsForRepository(d.spec().Source.RepoURL)...)
+	}
 	if len(edits) == 0 {
 		return nil
 	}
@@ -75,6 +84,26 @@ func (s *projectSpec) editsForKind(id source.ID) (edits []string) {
 	}
 	for _, entry := range filter(s.NamespaceResourceBlacklist, matches) {
 		edits = append(edits, fmt.Sprintf("remove {group: '%s', kind: '%s'} from spec.namespaceResourceBlacklist", entry.Group, entry.Kind))
+	}
+	return edits
+}
+
+// editsForRepository follows IsSourcePermitted, in which * stops at a slash unless it is the whole pattern.
+func (s *projectSpec) editsForRepository(url string) (edits []string) {
+	normalized := func(text string) string {
+		return strings.TrimPrefix(strings.TrimSuffix(strings.ToLower(text), ".git"), "ssh://")
+	}
+	isAllowed := false
+	for _, entry := range s.SourceRepos {
+		pattern, isDenial := strings.CutPrefix(normalized(entry), "!")
+		matches := pattern == "*" || doublestar.MatchUnvalidated(pattern, normalized(url))
+		isAllowed = isAllowed || matches != isDenial
+		if matches && isDenial {
+			edits = append(edits, fmt.Sprintf("remove '%s' from spec.sourceRepos", entry))
+		}
+	}
+	if !isAllowed {
+		edits = append(edits, fmt.Sprintf("add '%s' to spec.sourceRepos", url))
 	}
 	return edits
 }

@@ -118,11 +118,11 @@ func (pl *placer) aroundChart(c *Change, d *deployer) string {
 // separateRoot is the remedy if no existing root can take a new object.
 func (pl *placer) separateRoot(c *Change) string {
 	const deploy = "deploy that directory to the workloads' cluster with its own Flux Kustomization or Argo CD Application"
-	if c.Hosts == nil {
+	if !c.belongsWithSidecars() {
 		return "Put the manifest of Namespace " + c.namespace() + ", with its current labels, in a new directory of this environment, and " +
 			deploy + ". Commit that, and include the directory in --update."
 	}
-	name := "sidecars"
+	name := sidecarsName
 	if pl.selected != nil && pl.selected.environment != "" {
 		name += "-" + pl.selected.environment
 	}

@@ -6,8 +6,11 @@ import (
 	"strings"
 	"testing"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
 // remedy is a refusal, with the edits and the command that its text asks for.
@@ -22,6 +25,13 @@ type remedy struct {
 }
 
 var elsewhere = &result.Ref{Kind: "Application", Name: "web-prod"}
+
+func labelingSet(mode string) string {
+	return resource("argoproj.io/v1alpha1", "ApplicationSet", "argocd", "all",
+		"generators: [{list: {elements: [{app: web}]}}], template: {metadata: {name: '{{app}}'}, spec: {"+
+			"source: {repoURL: 'https://git.example.com/a', path: prod/web}, destination: {namespace: shop}, "+
+			"syncPolicy: {syncOptions: [CreateNamespace=true], managedNamespaceMetadata: {labels: {mode: "+mode+"}}}}}")
+}
 
 var remedies = map[string]remedy{
 	"variable": {
@@ -113,13 +123,45 @@ var remedies = map[string]remedy{
 		change: narrow, first: command{target: "prod/new.yaml"}, refusal: "management cluster.* contains platform", second: command{target: "."},
 	},
 	"namespace of the root": {
-		files:  with(appOfApps, tree{"prod/kustomization.yaml": "namespace: argocd\nresources: [web.yaml]\n"}),
+		files: with(fluxApps, tree{
+			"prod/kustomization.yaml": "namespace: flux-system\nresources: [web.yaml]\n",
+			"prod/web.yaml":           helmRelease("flux-system", "web", ", targetNamespace: shop"),
+		}),
 		change: narrow, refusal: "--update sidecars/", second: command{target: "sidecars/"},
 	},
 	"kind not allowed": {
 		files:  with(appOfApps, tree{"project.yaml": project(anyDestination + ", namespaceResourceWhitelist: []")}),
 		change: narrow, refusal: "project.yaml:2, add {group: networking.istio.io, kind: Sidecar} to spec.namespaceResourceWhitelist",
 		edits: tree{"project.yaml": project(anyDestination + ", namespaceResourceWhitelist: [{group: networking.istio.io, kind: Sidecar}]")},
+	},
+	"repository not allowed": {
+		files: tree{
+			"root.yaml":     argo("root", "path: prod", "in-cluster", "argocd", ", project: admin"),
+			"prod/web.yaml": strings.Replace(appOfApps["prod/web.yaml"], "git.example.com", "charts.invalid", 1),
+			"project.yaml":  project(anyDestination + ", sourceRepos: ['https://charts.invalid/*']"),
+		},
+		change: narrow, refusal: "add 'https://git.example.com/a' to spec.sourceRepos",
+		edits: tree{"project.yaml": project(anyDestination + ", sourceRepos: ['https://*/a.git']")},
+	},
+	"log setting not allowed": {
+		files: with(appOfApps, tree{
+			"prod/all.yaml": sidecar("./*"), "prod/web.yaml": argo("web", "chart: web", "in-cluster", "shop", ", project: other"),
+			"project.yaml": project(anyDestination + ", namespaceResourceWhitelist: [{group: '*', kind: Sidecar}]"),
+		}),
+		change: logSetting, refusal: "add {group: telemetry.istio.io, kind: Telemetry}", edits: tree{"project.yaml": project(anyDestination)},
+	},
+	"second Telemetry": {
+		files:  tree{"prod/all.yaml": web + resource("telemetry.istio.io/v1", "Telemetry", "shop", "own", "")},
+		change: logSetting, refusal: "Add the accessLogging field .* prod/all.yaml",
+		edits: tree{"prod/all.yaml": web + resource("telemetry.istio.io/v1", "Telemetry", "shop", "own", "accessLogging: [{}]")},
+	},
+	"labels from an ApplicationSet": {
+		files: with(appOfApps, tree{"prod/web.yaml": labelingSet("sidecar"), "prod/web/all.yaml": web}),
+		edits: tree{"prod/web.yaml": labelingSet("ambient")},
+		change: delivery.Change{Object: source.ID{Kind: "Namespace", Name: "shop"}, Edit: func(object map[string]any) {
+			_ = unstructured.SetNestedField(object, "ambient", "metadata", "labels", "mode") // the labels are a map
+		}},
+		refusal: `^Its labels are spec.template.spec.\S+ in prod/web.yaml:2. Edit them there`,
 	},
 	"kind denied": {
 		files:  with(appOfApps, tree{"project.yaml": project(anyDestination + ", namespaceResourceBlacklist: [{group: '*.io', kind: S*}]")}),

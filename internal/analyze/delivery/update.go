@@ -37,30 +37,42 @@ type Edit struct {
 	// Objects counts the objects that are added, changed or deleted in the file. Listed counts the new entries of a kustomization's resources.
 	// Both are 0 if only generated comments change, or if an entry is removed.
 	Objects, Listed int
+	// LogSettings counts the Telemetry resources among the objects.
+	LogSettings int
+	// Application is the name of the new Argo CD Application in the file, or "".
+	Application string
+}
+
+func (e *Edit) count(c *Change) {
+	e.Objects++
+	if c.isLogSetting {
+		e.LogSettings++
+	}
+	if c.createsDirectory != "" {
+		e.Application = c.Object.Name
+	}
 }
 
 // Prepare places and checks the changes. It writes nothing.
 func (r *Repository) Prepare(ctx context.Context, batch Batch) (*Update, error) {
 	u := &Update{Places: map[source.ID]Place{}, createsDirectory: r.IsDir}
-	var placements []*placement
-	for i := range batch.Changes {
-		placed, refusal := r.placer.place(&batch.Changes[i], batch.Suffix)
-		if refusal != nil {
-			u.Refusals = append(u.Refusals, *refusal)
-			continue
+	placements, refusals := r.placer.placeAll(&batch)
+	app, unplanned := r.placer.planApplication(withoutRefused(placements, refusals), batch.Suffix)
+	u.Refusals = slices.Concat(refusals, unplanned)
+	for {
+		u.Refusals = append(u.Refusals, r.placer.followSidecars(withoutRefused(placements, u.Refusals))...)
+		if batch.Whole && len(u.Refusals) > 0 {
+			return u, nil
 		}
-		for _, p := range placed {
-			p.index = len(placements)
-			placements = append(placements, p)
+		placements = withoutRefused(placements, u.Refusals)
+		staged := placements
+		if slices.ContainsFunc(placements, app.serves) {
+			staged = append(slices.Clip(placements), app.placement)
+		} else {
+			app = nil
 		}
-	}
-	for !batch.Whole || len(u.Refusals) == 0 {
-		refused := map[string]bool{}
-		for _, refusal := range u.Refusals {
-			refused[refusal.Namespace] = true
-		}
-		placements = slices.DeleteFunc(placements, func(p *placement) bool { return refused[p.namespace()] })
-		s := r.placer.newStage(placements, batch.Comments)
+		s := r.placer.newStage(staged, batch.Comments)
+		s.application = app
 		if len(s.failures) == 0 && len(placements) > 0 {
 			reader := s.generalReader()
 			if err := s.check(ctx); err != nil {
@@ -72,19 +84,51 @@ func (r *Repository) Prepare(ctx context.Context, batch Batch) (*Update, error) 
 			s.checkIgnored(ctx)
 		}
 		if len(s.failures) == 0 {
-			s.describeUpdate(u, placements)
-			break
+			s.describeUpdate(u, staged)
+			return u, nil
 		}
-		u.Refusals = append(u.Refusals, s.failures.retry()...)
+		if obstacle := app.obstacleIn(s.failures); obstacle != "" {
+			u.Refusals = append(u.Refusals, r.placer.abandon(app, placements, obstacle)...)
+		} else {
+			u.Refusals = append(u.Refusals, s.failures.retry()...)
+		}
 	}
-	return u, nil
+}
+
+func (pl *placer) placeAll(batch *Batch) (placements []*placement, refusals []Refusal) {
+	for i := range batch.Changes {
+		var placed []*placement
+		var refusal *Refusal
+		if c := &batch.Changes[i]; c.isLogSetting {
+			placed, refusal = pl.placeLogSetting(c, batch.Suffix, placements)
+		} else {
+			placed, refusal = pl.place(c, batch.Suffix)
+		}
+		if refusal != nil {
+			refusals = append(refusals, *refusal)
+			continue
+		}
+		for _, p := range placed {
+			p.index = len(placements)
+			placements = append(placements, p)
+		}
+	}
+	return placements, refusals
+}
+
+func withoutRefused(placements []*placement, refusals []Refusal) []*placement {
+	isRefused := map[string]bool{}
+	for i := range refusals {
+		isRefused[refusals[i].Namespace] = true
+	}
+	return filter(placements, func(p *placement) bool { return !isRefused[p.namespace()] })
 }
 
 // retry moves the suspects of each failure to their next method, and refuses them if none has one.
 func (list failures) retry() (refusals []Refusal) {
 	isHandled := map[*placement]bool{}
 	for _, f := range list {
-		if slices.ContainsFunc(f.placements, func(p *placement) bool { return isHandled[p] }) {
+		if slices.ContainsFunc(f.placements, func(p *placement) bool { return isHandled[p] || isHandled[p.follows] }) {
 			continue
 		}
 		retried := filter(f.placements, func(p *placement) bool { return len(p.methods) > 1 || len(p.fallbacks) > 0 })
@@ -140,7 +184,7 @@ func (s *stage) describeUpdate(u *Update, placements []*placement) {
 			}
 			isCounted[p.Change] = true
 			if p.methods[0].file == d.file {
-				edit.Objects++
+				edit.count(p.Change)
 			} else if p.methods[0].list == d.file {
 				edit.Listed++
 			}

@@ -3,13 +3,13 @@ package suggest
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	telemetry "istio.io/api/telemetry/v1alpha1"
 	telemetryv1 "istio.io/client-go/pkg/apis/telemetry/v1"
 	"sigs.k8s.io/yaml"
 
 	"github.com/mesh-audit/mesh-audit/audit"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
@@ -26,6 +26,8 @@ type LogSetting struct {
 	// With --check, it is omitted unless the report has a sign that logs could explain.
 	AddedBytes int64 `json:"addedBytes,omitempty"`
 }
+
+const logSettingName = "passthrough-logs"
 
 // passthroughLogging also matches a route, because REGISTRY_ONLY answers HTTP requests without selecting a cluster.
 // istiod repeats the log in every filter chain, so the mode keeps it out of the inbound chains, which it could never match.
@@ -54,14 +56,17 @@ func (s *Signs) needLogs() bool {
 	return s != nil && len(s.Unnamed)+len(s.Plaintext)+len(s.Unwatched) > 0
 }
 
-// namespacesToLog returns the namespaces with Sidecars whose logs are known to be off, or else the root namespace in their place.
+// HasRequestedLogs reports whether the manifests include the log settings.
+func (r *Report) HasRequestedLogs() bool { return r.hasRequestedLogs }
+
+// NewLogSettings returns the Telemetry resources to write with the Sidecars.
+func (r *Report) NewLogSettings() []LogSetting {
+	return slices.DeleteFunc(slices.Clone(r.AccessLogs), func(s LogSetting) bool { return s.Update || !r.hasRequestedLogs })
+}
+
+// namespacesToLog returns the namespaces with Sidecars whose logs are known to be off.
 // Where logs are on, the setting would replace the full log.
 func (a *advisor) namespacesToLog() []string {
-	mightLog := func(view *mesh.View) bool {
-		config := view.Config
-		return !scope.MeshConfigKnown(view) || config.GetAccessLogFile() != "" || config.GetEnableEnvoyAccessLogService() ||
-			len(config.GetDefaultProviders().GetAccessLogging()) > 0
-	}
 	namespaces := map[string]bool{}
 	for _, t := range a.targets {
 		if t.isScoped() {
@@ -71,40 +76,58 @@ func (a *advisor) namespacesToLog() []string {
 	for i := range a.report.Proposals {
 		namespaces[a.report.Proposals[i].Object.Namespace] = true
 	}
-	if len(namespaces) == 0 || slices.ContainsFunc(a.views, mightLog) {
+	if len(namespaces) == 0 {
 		return nil
 	}
-	root := a.views[0].RootNamespace
-	meshWide := a.Namespace == "" && !a.isCostlyElsewhere(namespaces)
-	for _, t := range a.config().Telemetries {
-		settings := t.Spec.GetAccessLogging()
-		enables := slices.ContainsFunc(settings, func(l *telemetry.AccessLogging) bool { return !l.GetDisabled().GetValue() })
-		if enables && t.Namespace == root && scope.IsNamespaceWide(t.Spec) {
-			return nil
-		}
-		if len(settings) > 0 {
-			meshWide = false
-			delete(namespaces, t.Namespace)
-		}
+	if reason := a.meshWideLogs(); reason != "" {
+		a.explainMissingLogs("", reason)
+		return nil
 	}
-	delete(namespaces, root)
-	if meshWide {
-		return []string{root}
+	if root := a.views[0].RootNamespace; namespaces[root] {
+		a.explainMissingLogs(root, "a Telemetry resource in the root namespace applies to the whole mesh")
+		delete(namespaces, root)
+	}
+	for _, t := range a.config().Telemetries {
+		if !namespaces[t.Namespace] || len(t.Spec.GetAccessLogging()) == 0 {
+			continue
+		}
+		if !strings.Contains(t.Name, logSettingName) {
+			a.explainMissingLogs(t.Namespace, refText(t.Ref())+" already configures access logs")
+		}
+		delete(namespaces, t.Namespace)
 	}
 	return sortedKeys(namespaces)
 }
 
-// isCostlyElsewhere reports whether a mesh-wide setting would cost much more than a setting for each of some namespaces:
-// the other namespaces keep more than a quarter of the sidecars' configuration, and more than 1 MB.
-func (a *advisor) isCostlyElsewhere(namespaces map[string]bool) bool {
-	var others, all int64
-	for namespace, bytes := range a.bytesAfterProposals(a.sidecarClients()) {
-		all += bytes
-		if !namespaces[namespace] {
-			others += bytes
+// meshWideLogs returns a clause that explains why every namespace might have access logs, or "".
+func (a *advisor) meshWideLogs() string {
+	for _, view := range a.views {
+		config := view.Config
+		switch {
+		case !scope.MeshConfigKnown(view):
+			return "the mesh configuration is unknown, so the setting might replace existing logs. Add --on live or --mesh-config"
+		case config.GetAccessLogFile() != "", config.GetEnableEnvoyAccessLogService(), len(config.GetDefaultProviders().GetAccessLogging()) > 0:
+			return "the mesh configuration already enables access logs"
 		}
 	}
-	return others > max(all/4, 1_000_000)
+	isEnabled := func(l *telemetry.AccessLogging) bool { return !l.GetDisabled().GetValue() }
+	for _, t := range a.config().Telemetries {
+		if t.Namespace == a.views[0].RootNamespace && scope.IsNamespaceWide(t.Spec) && slices.ContainsFunc(t.Spec.GetAccessLogging(), isEnabled) {
+			return refText(t.Ref()) + " already enables access logs for the whole mesh"
+		}
+	}
+	return ""
+}
+
+// explainMissingLogs takes an empty namespace for the whole mesh.
+func (a *advisor) explainMissingLogs(namespace, reason string) {
+	switch {
+	case !a.AccessLogs:
+	case namespace == "":
+		a.warnf("--access-logs adds nothing, because %s.", reason)
+	default:
+		a.warnf("--access-logs skips namespace %s, because %s.", namespace, reason)
+	}
 }
 
 // bytesAfterProposals returns the size of the clients' configuration by namespace. They must include the proposals' clients.
@@ -132,10 +155,6 @@ func (a *advisor) priceAccessLogs() error {
 	}
 	r, after := a.report, sizesOf(logged)
 	r.SavingWithAccessLogs = new(a.saving(sizesOf(a.current.Audit).inAll(a.views).add(after.inAll(a.views), -1)))
-	if len(r.AccessLogs) == 1 {
-		r.AccessLogs[0].AddedBytes = r.Selected.Saving.Bytes - r.SavingWithAccessLogs.Bytes
-		return nil
-	}
 	without, with := a.bytesAfterProposals(a.allClients()), after.byNamespace(a.allClients())
 	for i := range r.AccessLogs {
 		s := &r.AccessLogs[i]
@@ -177,7 +196,7 @@ func (a *advisor) logSetting(namespace string) LogSetting {
 			}
 		}
 	}
-	object := result.Ref{Kind: "Telemetry", Namespace: namespace, Name: "passthrough-logs"}
+	object := result.Ref{Kind: "Telemetry", Namespace: namespace, Name: logSettingName}
 	header := fmt.Sprintf("apiVersion: telemetry.istio.io/v1\nkind: Telemetry\nmetadata: {name: %s, namespace: %q}\n", object.Name, namespace)
 	return LogSetting{Object: object, YAML: header + passthroughLogging}
 }

@@ -57,13 +57,14 @@ type Report struct {
 	Gaps        []result.Gap        `json:"gaps"`
 	Diagnostics []result.Diagnostic `json:"diagnostics,omitempty"`
 
-	hasDeclined   bool
-	hasUnverified bool
-	unseen        []string // see UnseenNamespaces
-	addOnly       bool
-	inManifests   map[snapshot.Key]bool // the Sidecars that were read from files
-	dependencies  *dependency.Index
-	silent        map[string][]string // see recordSilence
+	hasDeclined      bool
+	hasUnverified    bool
+	unseen           []string // see UnseenNamespaces
+	hasRequestedLogs bool
+	addOnly          bool
+	inManifests      map[snapshot.Key]bool // the Sidecars that were read from files
+	dependencies     *dependency.Index
+	silent           map[string][]string // see recordSilence
 
 	current *audit.Computation
 	applied func() (*audit.Computation, error) // the mesh with the listed proposals

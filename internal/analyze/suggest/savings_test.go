@@ -29,10 +29,10 @@ func TestCostOfAccessLogs(t *testing.T) {
 		options    Options
 		namespaces string
 	}{
-		"whole mesh":              {namespaces: "istio-system"},
+		"whole mesh":              {namespaces: "api shop"},
 		"one namespace":           {options: Options{Namespace: "shop"}, namespaces: "shop"},
 		"large unscoped sidecars": {extra: deployment("data/db", 40, ""), options: Options{Top: 2}, namespaces: "api shop"},
-		"existing resource":       {existing: "istio-system/mesh", namespaces: "istio-system"},
+		"existing resource":       {existing: "api/own", namespaces: "api shop"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			mesh, existing := baseMesh()+meshConfig("{}")+c.extra, ""

@@ -45,6 +45,7 @@ type Options struct {
 	CheckOnly    bool   // only report missing hosts, for which any time window is useful
 	DeclaredOnly bool   // without traffic data, propose Sidecars to apply, instead of estimating the largest saving
 	AddOnly      bool   // only add missing hosts to existing Sidecars
+	AccessLogs   bool   // add the log settings to the manifests
 	Force        bool   // accept traffic data that is short, partial or mostly from unknown clients
 	Demo         bool   // the traffic data is an example, which has no time window
 
@@ -139,6 +140,9 @@ func (r *invocation) propose(ev *evidence, omitted omissions) error {
 	}
 	if err := sidecars.proposeSidecars(configurationAndRequests); err != nil {
 		return err
+	}
+	if r.AddOnly && r.AccessLogs {
+		return settings.offerAccessLogs()
 	}
 	if r.AddOnly {
 		return nil

@@ -24,7 +24,7 @@ const (
 		"# Add every other host that the workloads use before you apply this file.\n"
 )
 
-// WriteYAML writes the proposed Sidecars in an order that is safe to apply. The output has no
+// WriteYAML writes the proposed Sidecars and the requested log settings in an order that is safe to apply. The output has no
 // counts or sizes, so it changes only when the evidence does.
 func (r *Report) WriteYAML(w io.Writer) error {
 	var documents []string
@@ -35,6 +35,9 @@ func (r *Report) WriteYAML(w io.Writer) error {
 			return err
 		}
 		documents = append(documents, text)
+	}
+	for _, setting := range r.NewLogSettings() {
+		documents = append(documents, setting.YAML)
 	}
 	_, err := io.WriteString(w, r.Comments().Header()+strings.Join(documents, "---\n"))
 	return err

@@ -33,7 +33,7 @@ func CheckText(p *textui.Printer, r *suggest.Report, command Commands, all bool)
 	printRepairs(p, r, command)
 	needsLogs := len(signs.Unnamed)+len(signs.Plaintext) > 0
 	if needsLogs && len(r.AccessLogs) > 0 {
-		printLogSettings(p, settingsFor(r.AccessLogs, signs.Unnamed), names)
+		printLogAdvice(p, r)
 		p.Text("Then wait for the client's next request, and continue below.")
 		p.Blank()
 	}
@@ -48,7 +48,7 @@ func CheckText(p *textui.Printer, r *suggest.Report, command Commands, all bool)
 	printUnwatched(p, signs, names)
 	if !needsLogs && len(signs.Unwatched) > 0 {
 		p.Blank()
-		printLogSettings(p, r.AccessLogs, names)
+		printLogAdvice(p, r)
 	}
 	gaps := slices.DeleteFunc(slices.Clone(r.Gaps), func(g result.Gap) bool { return g.Code == suggest.UnnamedHostGap })
 	printLimitations(p, r.Diagnostics, gaps, rows)
@@ -231,42 +231,4 @@ func printUnwatched(p *textui.Printer, signs *suggest.Signs, names int) {
 		lines = append(lines, textui.Examples(clients[reason], names)+": "+unwatchedTexts[reason]+".")
 	}
 	printLines(p, textui.Count(len(signs.Unwatched), "client", "clients")+" cannot be watched by metrics", lines, len(lines))
-}
-
-// settingsFor puts the namespaces with unnamed traffic first.
-func settingsFor(settings []suggest.LogSetting, unnamed []suggest.UnnamedTraffic) []suggest.LogSetting {
-	var urgent, others []suggest.LogSetting
-	for _, s := range settings {
-		if slices.ContainsFunc(unnamed, func(u suggest.UnnamedTraffic) bool { return u.Namespace == s.Object.Namespace }) {
-			urgent = append(urgent, s)
-		} else {
-			others = append(others, s)
-		}
-	}
-	return append(urgent, others...)
-}
-
-func logSettingText(s suggest.LogSetting) string {
-	const reason = "Access logs are off, and metrics cannot name most omitted hosts. To log only passthrough and black hole traffic, "
-	step := "deploy this resource"
-	if s.Update {
-		step = "add this to " + refText(s.Object)
-	}
-	if s.AddedBytes > 0 {
-		step += ", which adds " + textui.Bytes(s.AddedBytes) + " of proxy configuration"
-	}
-	return reason + step + ":"
-}
-
-func printLogSettings(p *textui.Printer, settings []suggest.LogSetting, most int) {
-	for _, s := range settings[:min(most, len(settings))] {
-		p.Text(logSettingText(s))
-		p.Indent().Code(strings.TrimSpace(s.YAML))
-	}
-	if len(settings) > most {
-		p.Text("For " + textui.Count(len(settings)-most, "more namespace", "more namespaces") + ", see accessLogs in the output of -o json.")
-	}
-	if len(settings) > 0 {
-		p.Text("If you roll back the Sidecars, remove this setting first. Without them, it adds more.")
-	}
 }

@@ -43,9 +43,6 @@ func SuggestHTML(w io.Writer, r *suggest.Report, command Commands, input string)
 	for _, step := range nextSteps(r, command) {
 		next.Listings = append(next.Listings, htmlreport.Listing{Title: step.Label + " " + step.Text, Code: step.Code, Open: true})
 	}
-	for _, s := range r.AccessLogs {
-		next.Listings = append(next.Listings, htmlreport.Listing{Title: logSettingText(s), Code: s.YAML})
-	}
 	blocking, limitations := htmlreport.Limitations(r.Diagnostics, r.Gaps)
 	ranking := htmlreport.NewTable("Changes by saving",
 		"Change", "Configuration saved", "Proxy memory saved", "Memory saved per istiod pod", "Evidence")

@@ -167,11 +167,14 @@ func levelSection(r *suggest.Report) htmlreport.Section {
 // ManifestSummary writes the risks of the Sidecars that -o yaml and --update produce.
 func ManifestSummary(p *textui.Printer, r *suggest.Report) {
 	if len(r.Proposals) == 0 {
+		if r.HasRequestedLogs() {
+			printLogAdvice(p, r)
+		}
 		return
 	}
 	printLevels(p, r, fewNames)
 	risks := riskLines(r)
 	printLines(p, riskHeading, risks, len(risks))
 	p.Blank()
-	printLogSettings(p, r.AccessLogs, 1)
+	printLogAdvice(p, r)
 }

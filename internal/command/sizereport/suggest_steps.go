@@ -183,8 +183,8 @@ func nextSteps(r *suggest.Report, c Commands) []textui.Note {
 	steps := []textui.Note{{Text: text, Code: strings.Join(write, "\n")}}
 	if !c.Demo {
 		steps = append(steps, deploy)
-		if len(r.AccessLogs) > 0 && !c.Canary {
-			steps = append(steps, textui.Note{Text: "Deploy the Telemetry setting that --update prints. In a rollback, remove it first."})
+		if advice := logAdvice(r); advice != "" && !c.Canary {
+			steps = append(steps, textui.Note{Text: advice})
 		}
 		if c.Scope != "" {
 			steps = append(steps, textui.Note{Text: "Confirm the saving:", Code: c.Scope + " --since " + SnapshotFile})

@@ -48,9 +48,6 @@ func SuggestText(p *textui.Printer, r *suggest.Report, command Commands, all boo
 			section.Item(textui.Plain, step.Label, step.Text)
 			section.Indent().Code(step.Code)
 		}
-		if all {
-			printLogSettings(section, r.AccessLogs, page.rows)
-		}
 	}
 	page.printRest(p)
 	return p.Err()
@@ -125,9 +122,6 @@ func (r *suggestPage) printRest(p *textui.Printer) {
 	}
 	add(len(r.Proposals), "Sidecar", "Sidecars")
 	add(len(r.Notes), "other change", "other changes")
-	if len(r.Proposals) > 0 {
-		add(len(r.AccessLogs), "access log setting", "access log settings")
-	}
 	add(len(r.Unused), "Sidecar with unused hosts", "Sidecars with unused hosts")
 	add(len(r.Skipped), "skipped proposal", "skipped proposals")
 	add(len(r.Gaps)-len(blocking), "limitation", "limitations")

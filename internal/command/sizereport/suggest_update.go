@@ -18,15 +18,7 @@ func UpdateSummary(p *textui.Printer, r *suggest.Report, u *delivery.Update, c C
 		p.Text(unchangedText(r, c))
 	}
 	for _, e := range u.Edits {
-		if e.Objects > 0 {
-			p.Text("Added or changed " + textui.Count(e.Objects, "Sidecar", "Sidecars") + " in " + e.Name + ".")
-		}
-		if e.Listed > 0 {
-			p.Text("Added " + textui.Count(e.Listed, "file", "files") + " to the resources of " + e.Name + ".")
-		}
-		if e.Objects+e.Listed == 0 {
-			p.Text("Updated only comments in " + e.Name + ".")
-		}
+		printEdit(p, e)
 	}
 	for i := range r.Proposals {
 		if s := r.Proposals[i].Object; r.Proposals[i].Moved() {
@@ -34,14 +26,37 @@ func UpdateSummary(p *textui.Printer, r *suggest.Report, u *delivery.Update, c C
 				fmt.Sprintf("%s is now in %s. Remove its old version from %s.", refText(s), delivery.Label(c.File), s.Source))
 		}
 	}
-	if len(r.Proposals) == 0 || c.Demo {
+	if c.Demo {
 		return
 	}
 	for _, note := range u.Notes {
 		p.Text(note)
 	}
+	if len(u.Places) == 0 {
+		return
+	}
 	printStep(p, c.deployStep(slices.Collect(maps.Values(u.Places)), managerOf(r)))
 	printLeftovers(p, u)
+}
+
+func printEdit(p *textui.Printer, e delivery.Edit) {
+	switch {
+	case e.Application != "":
+		p.Text("Added Argo CD Application " + e.Application + ", which deploys the new Sidecars, in " + e.Name + ".")
+	case e.Objects > e.LogSettings:
+		p.Text("Added or changed " + textui.Count(e.Objects-e.LogSettings, "Sidecar", "Sidecars") + " in " + e.Name + ".")
+	case e.Objects+e.Listed > 0:
+	case e.Created:
+		p.Text("Created " + e.Name + ".")
+	default:
+		p.Text("Updated only comments in " + e.Name + ".")
+	}
+	if e.LogSettings > 0 {
+		p.Text("Added " + textui.Count(e.LogSettings, "Telemetry resource", "Telemetry resources") + " to " + e.Name + ".")
+	}
+	if e.Listed > 0 {
+		p.Text("Added " + textui.Count(e.Listed, "file", "files") + " to the resources of " + e.Name + ".")
+	}
 }
 
 func unchangedText(r *suggest.Report, c Commands) string {
@@ -50,6 +65,8 @@ func unchangedText(r *suggest.Report, c Commands) string {
 		return "No file was changed, because the Sidecars that are listed above were skipped."
 	case len(unseen) > 0:
 		return "No file was changed. The workloads of " + textui.Examples(unseen, fewNames) + " were not checked, because the input lacks them."
+	case r.HasRequestedLogs() && len(r.AccessLogs) > len(r.NewLogSettings()):
+		return "No file was changed. Edit the Telemetry resources that are listed above."
 	}
 	return "The content of " + delivery.Label(c.File) + " needs no change."
 }

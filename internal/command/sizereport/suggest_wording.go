@@ -67,7 +67,7 @@ func accessLogCostText(r *suggest.Report) string {
 	if net == nil || r.Selected.Saving.Bytes <= 0 {
 		return ""
 	}
-	const subject = " With the recommended access log setting, "
+	const subject = " With --access-logs, "
 	size := textui.Bytes(r.Bytes - net.Bytes)
 	if net.Bytes <= 0 {
 		return subject + "the configuration grows to " + size + " instead."

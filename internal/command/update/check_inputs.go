@@ -59,12 +59,21 @@ func (e *Environment) SupplyCheck(ctx context.Context, written *delivery.Update,
 		notes = append(notes, e.trafficStep(job, data != nil && !hasSetting, otherFiles))
 	}
 	if text := e.unseenWorkloadsStep(job, written); text != "" {
-		notes = append(notes, textui.Note{
-			Text: text + " Alternatively, accept this change before you commit it:",
-			Code: "kubectl mesh-audit diff --base HEAD --accept 'Verified by suggest'",
-		})
+		notes = append(notes, withAcceptance(text, job))
 	}
 	return notes, nil
+}
+
+// withAcceptance adds the command that accepts what the job cannot analyze. A check without any proxy never passes.
+func withAcceptance(text string, job setup.Job) textui.Note {
+	command := "kubectl mesh-audit diff --base HEAD"
+	if job.Downloads {
+		command += " --allow-network=known"
+	}
+	return textui.Note{
+		Text: text + " If the check sees at least one proxy, you can instead accept this change before you commit it:",
+		Code: command + " --accept 'Verified by suggest'",
+	}
 }
 
 // trafficStep says how to give the check the data that was not saved.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
@@ -17,7 +18,8 @@ const sidecarSuffix = "sidecars"
 type Sidecars struct {
 	repository *delivery.Repository
 	options    *suggest.Options
-	update     *delivery.Update   // for the proposals that remain
+	batch      delivery.Batch     // of the proposals that remain
+	update     *delivery.Update   // for that batch
 	refusals   []delivery.Refusal // the first of each namespace
 }
 
@@ -38,9 +40,6 @@ func NewSidecars(ctx context.Context, repository *delivery.Repository, options *
 func (s *Sidecars) prepare(
 	ctx context.Context, proposals []suggest.Proposal, comments suggest.Comments,
 ) (_ map[string]suggest.Skipped, err error) {
-	if s.update != nil && len(s.update.Places) == len(proposals) && !slices.ContainsFunc(proposals, s.isUnplaced) {
-		return nil, nil
-	}
 	batch := delivery.Batch{Suffix: sidecarSuffix, Comments: comments}
 	for i := range proposals {
 		p := &proposals[i]
@@ -50,6 +49,11 @@ func (s *Sidecars) prepare(
 		}
 		batch.Changes = append(batch.Changes,
 			delivery.Change{Object: idOf(p), Manifest: manifest, Hosts: p.HostLists(), HasSelector: p.HasSelector()})
+	}
+	s.batch = batch
+	isUnplaced := func(c delivery.Change) bool { return s.update.Places[c.Object].File == "" }
+	if s.update != nil && len(s.update.Places) == len(proposals) && !slices.ContainsFunc(batch.Changes, isUnplaced) {
+		return nil, nil
 	}
 	s.update, err = s.repository.Prepare(ctx, batch)
 	if err != nil {
@@ -72,15 +76,14 @@ func idOf(p *suggest.Proposal) source.ID {
 	return delivery.SidecarID(p.Object.Namespace, p.Object.Name)
 }
 
-func (s *Sidecars) isUnplaced(p suggest.Proposal) bool {
-	_, isPlaced := s.update.Places[idOf(&p)]
-	return !isPlaced
-}
-
 // Write returns what it has written, or nil. The error is an *Incomplete if something else belongs in the target.
-func (s *Sidecars) Write(r *suggest.Report) (*delivery.Update, error) {
-	reason := s.repository.Secrets().Redact(s.unfinished(r))
-	if reason != "" && len(r.Proposals) == 0 {
+func (s *Sidecars) Write(ctx context.Context, r *suggest.Report) (*delivery.Update, error) {
+	refusedLogs, err := s.addLogSettings(ctx, r.NewLogSettings())
+	if err != nil {
+		return nil, err
+	}
+	reason := s.repository.Secrets().Redact(strings.TrimSpace(s.unfinishedLogs(refusedLogs) + "\n" + s.unfinished(r)))
+	if reason != "" && len(s.update.Places) == 0 {
 		return nil, &Incomplete{Reason: reason}
 	}
 	if err := s.update.Write(); err != nil {
@@ -101,13 +104,23 @@ func (s *Sidecars) unfinished(r *suggest.Report) string {
 		if len(refused) > 1 {
 			text += " The Sidecars of " + textui.Count(len(refused)-1, "other namespace", "other namespaces") + " were skipped too."
 		}
-		return text
+		return text + manifestToAdd(refused)
 	}
 	for _, missing := range r.Unrepaired() {
 		belongsElsewhere := slices.ContainsFunc(s.refusals, func(refusal delivery.Refusal) bool { return refusal.Namespace == missing.Namespace })
 		if s.options.AddOnly || !belongsElsewhere && s.options.Top == 0 {
 			return fmt.Sprintf("Sidecar %s/%s still omits %s, which %s uses. To list all missing hosts, use --check.",
 				missing.Sidecar.Namespace, missing.Sidecar.Name, missing.Host, missing.Client)
+		}
+	}
+	return ""
+}
+
+// manifestToAdd returns the resource that the remedies of some refusals ask for, as a paragraph. It can be empty.
+func manifestToAdd(refusals []delivery.Refusal) string {
+	for i := range refusals {
+		if manifest := refusals[i].ManifestToAdd; manifest != "" {
+			return "\n\n" + manifest
 		}
 	}
 	return ""

@@ -90,7 +90,7 @@ func TestRefusedNamespaceLeavesTheOthers(t *testing.T) {
 	sidecars := update.NewSidecars(t.Context(), open(t, snap), &options)
 	r, err := suggest.Run(t.Context(), snap, options)
 	must(t, err)
-	u, err := sidecars.Write(r)
+	u, err := sidecars.Write(t.Context(), r)
 	refused, isRefused := errors.AsType[*update.Incomplete](err)
 	if !isRefused || !refused.Partial || len(u.Edits) != 1 || u.Edits[0].Name != "shop.yaml" {
 		t.Errorf("got %+v and %v", u, err)

@@ -30,7 +30,10 @@ type Objects map[string]*unstructured.Unstructured
 func (r *Repository) Render(t testing.TB, environment string) Objects {
 	t.Helper()
 	objects := Objects{}
-	for _, root := range r.Environments[environment] {
+	roots := slices.Clone(r.Environments[environment])
+	for len(roots) > 0 {
+		root := roots[0]
+		roots = roots[1:]
 		decoder := yaml.NewYAMLOrJSONDecoder(strings.NewReader(r.substitute(r.build(t, root))), 4096)
 		for {
 			object := &unstructured.Unstructured{}
@@ -39,6 +42,11 @@ func (r *Repository) Render(t testing.TB, environment string) Objects {
 				break
 			}
 			must(t, err)
+			if object.GetKind() == "Application" && strings.HasPrefix(object.GetName(), "sidecars") { // added by --update
+				dir, _, err := unstructured.NestedString(object.Object, "spec", "source", "path")
+				must(t, err)
+				roots = append(roots, Root{Dir: dir})
+			}
 			if object.Object == nil || slices.Contains([]string{"Application", "HelmRelease"}, object.GetKind()) { // releases are roots too
 				continue
 			}
