@@ -91,7 +91,8 @@ func TestPrintedApplicationWorks(t *testing.T) {
 		t.Run(reason, func(t *testing.T) {
 			enterRepository(t, with(appOfApps, c.files))
 			u := command{target: c.target}.run(t, narrow)
-			if len(u.Edits) > 0 || len(u.Refusals) != 1 || !regexp.MustCompile(reason+".*--update sidecars-prod/").MatchString(u.Refusals[0].Reason) {
+			want := regexp.MustCompile(reason + ".*--update sidecars-prod/")
+			if len(u.Edits) > 0 || len(u.Refusals) != 1 || !want.MatchString(u.Refusals[0].Reason) {
 				t.Fatalf("got %+v and %+v", u.Refusals, u.Edits)
 			}
 			command{target: "sidecars-prod/"}.run(t, narrow)
