@@ -12,7 +12,7 @@ import (
 
 const module = "github.com/mesh-audit/mesh-audit/"
 
-// mayImport lists the sections of ARCHITECTURE.md whose packages a section's packages can import, in addition to Shared.
+// mayImport lists the sections of PACKAGES.md whose packages a section's packages can import, in addition to Shared.
 // The model and the prediction never depend on how the mesh was read, and no stage depends on a later one.
 var mayImport = map[string][]string{
 	"Shared":      nil,
@@ -32,11 +32,11 @@ var folderStages = map[string]string{
 	"decide": "Decide", "report": "Report", "command": "Command", "dev": "Development",
 }
 
-// stages returns the stage of each package that ARCHITECTURE.md lists.
+// stages returns the stage of each package that PACKAGES.md lists.
 // An internal package has the stage of its folder, and a public package has the stage of its section.
 func stages(t *testing.T) map[string]string {
 	t.Helper()
-	text, err := os.ReadFile("ARCHITECTURE.md")
+	text, err := os.ReadFile("PACKAGES.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +52,7 @@ func stages(t *testing.T) map[string]string {
 				stageOf[pkg] = folderStages[path[1]]
 			}
 			if stageOf[pkg] != section {
-				t.Errorf("ARCHITECTURE.md lists %s under %s, but the package is not in that stage's folder", pkg, section)
+				t.Errorf("PACKAGES.md lists %s under %s, but the package is not in that stage's folder", pkg, section)
 			}
 		}
 	}
@@ -91,7 +91,7 @@ func TestImports(t *testing.T) {
 		}
 		stage := stageOf[pkg]
 		if stage == "" {
-			t.Errorf("ARCHITECTURE.md does not list package %s", pkg)
+			t.Errorf("PACKAGES.md does not list package %s", pkg)
 		}
 		for _, imported := range fields[1:] {
 			ours, isOurs := strings.CutPrefix(imported, module)
@@ -143,9 +143,14 @@ func TestResultIsStandalone(t *testing.T) {
 	}
 }
 
-// TestArchitectureNamesWhatExists: each package that ARCHITECTURE.md names is there.
 func TestArchitectureNamesWhatExists(t *testing.T) {
-	text, err := os.ReadFile("ARCHITECTURE.md")
+	checkNamedPaths(t, "ARCHITECTURE.md")
+	checkNamedPaths(t, "PACKAGES.md")
+}
+
+// checkNamedPaths checks that the packages and files on a page exist.
+func checkNamedPaths(t *testing.T, page string) {
+	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -153,7 +158,7 @@ func TestArchitectureNamesWhatExists(t *testing.T) {
 		FindAllStringSubmatch(string(text), -1)
 	for _, m := range names {
 		if info, err := os.Stat(m[1]); err != nil || !info.IsDir() {
-			t.Errorf("ARCHITECTURE.md names %s, which is not there", m[1])
+			t.Errorf("%s names %s, which does not exist", page, m[1])
 		}
 	}
 	word := regexp.MustCompile("`(audit[a-z/]*)`|\\b[a-z_]+\\.go\\b")
@@ -163,7 +168,7 @@ func TestArchitectureNamesWhatExists(t *testing.T) {
 			if m[1] != "" {
 				dir = m[1]
 			} else if _, err := os.Stat(filepath.Join(dir, m[0])); dir != "" && err != nil {
-				t.Errorf("ARCHITECTURE.md names %s of %s, which is not there", m[0], dir)
+				t.Errorf("%s names %s of %s, which does not exist", page, m[0], dir)
 			}
 		}
 	}
