@@ -20,9 +20,10 @@ var subsetEmpty = &Rule{
 			if d.causes[0].Word != cause.NoEndpoint && d.causes[0].Word != cause.Distributed {
 				continue
 			}
+			isDeployed := p.deployed(d)
 			// An east-west gateway gets only its own network's endpoints, and clients send it only the subsets that have some (NET-10).
 			seesAll := func(g *result.Group) bool { return len(p.Proxy(g).Metadata.NetworkView) == 0 }
-			if p.Mesh.Multicluster() && !slices.ContainsFunc(d.groups, seesAll) && p.deployed(d) {
+			if p.Mesh.Multicluster() && !slices.ContainsFunc(d.groups, seesAll) && isDeployed {
 				continue
 			}
 			to := p.destinationOf(d)
@@ -30,7 +31,7 @@ var subsetEmpty = &Rule{
 				continue
 			}
 			severity := result.SeverityError
-			if p.deployed(d) { // and scaled to zero, or not ready
+			if isDeployed { // and scaled to zero, or not ready
 				severity = result.SeverityWarning
 			}
 			f := result.Finding{
@@ -39,7 +40,7 @@ var subsetEmpty = &Rule{
 				Message: fmt.Sprintf("subset %s of %s has no endpoints", d.Subset, d.Host),
 				Cause:   sentence(d.causes[0].Text),
 			}
-			if object, field, meant := p.labelsMeant(d); meant != nil && !p.deployed(d) {
+			if object, field, meant := p.labelsMeant(d); meant != nil && !isDeployed {
 				f.Cause += fmt.Sprintf(" The subset's labels are set in %s. Did you mean %s?", refText(object), labels.FormatLabels(meant))
 				f.Fix = []result.Fix{{Object: object, Field: field, YAML: "labels: " + snapshot.Flow(meant)}}
 			}

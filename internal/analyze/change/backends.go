@@ -41,8 +41,8 @@ func (b *backends) addPod(n *dataplane.Network, pod *snapshot.Pod) {
 	isRelay := replica.IsGateway() || replica.IsWaypoint()
 	b.all = b.all || replica == nil || isRelay // it sends requests that no connected pod does, or forwards some
 	b.namespaces[pod.Namespace] = true
-	for _, svc := range n.Services() {
-		if svc.Namespace == pod.Namespace && (len(svc.Spec.Selector) == 0 || snapshot.Selects(svc.Spec.Selector, pod.Labels)) {
+	for _, svc := range n.ServicesIn(pod.Namespace) {
+		if len(svc.Spec.Selector) == 0 || snapshot.Selects(svc.Spec.Selector, pod.Labels) {
 			b.hosts[n.Host(svc)] = true
 		}
 	}

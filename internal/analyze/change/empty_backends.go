@@ -5,7 +5,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -29,14 +28,25 @@ const (
 	onceRestored = "once it has the endpoints that the change removes"
 )
 
+// emptyService is a Service without endpoints, with the condition under which it gets some.
+type emptyService struct {
+	*dataplane.Service
+	condition string
+}
+
+// emptyServices has such Services by host.
+type emptyServices map[string]emptyService
+
+func (s emptyServices) has(host string) bool { return s[host].Service != nil }
+
 // tryWithEndpoints compares the meshes again as if every Service had its endpoints: unready pods are ready, idle workloads run,
 // and selectors match. It reuses the predictions, and skips the Services that the change or such endpoints cannot affect.
 func (a *Analysis) tryWithEndpoints(ctx context.Context) error {
-	conditions := map[string]string{} // by host
-	idle := a.idleBackends(conditions)
-	repaired := a.repairedServices(conditions)
-	if len(conditions) > 0 && a.routesAvoid(maps.Keys(conditions)) {
-		clear(conditions)
+	empty := emptyServices{}
+	idle := a.idleBackends(empty)
+	repaired := a.repairedServices(empty)
+	if len(empty) > 0 && a.routesAvoid(maps.Keys(empty)) {
+		clear(empty)
 	}
 	ready, hasUnready := a.readySnapshots()
 	unready := newBackends()
@@ -45,7 +55,7 @@ func (a *Analysis) tryWithEndpoints(ctx context.Context) error {
 	}
 	checksReadiness := hasUnready && !a.dependsOnReadiness && (unready.all || !a.routesAvoid(maps.Keys(unready.hosts)))
 	unready.all = unready.all && checksReadiness
-	if len(conditions) == 0 && !checksReadiness {
+	if len(empty) == 0 && !checksReadiness {
 		return nil
 	}
 	edited := a.editedHosts()
@@ -53,7 +63,7 @@ func (a *Analysis) tryWithEndpoints(ctx context.Context) error {
 	trial.edited = edits.List{} // the audits lack the new endpoints
 	for side, network := range a.networks {
 		snap := ready[side]
-		if len(conditions) > 0 {
+		if len(empty) > 0 {
 			snap = withEndpoints(network, snap, idle, repaired[side])
 		}
 		trial.networks[side] = a.newNetwork(mesh.New(snap), nil)
@@ -62,7 +72,7 @@ func (a *Analysis) tryWithEndpoints(ctx context.Context) error {
 	skippedHosts := map[string]bool{}
 	findings, gaps, err := trial.compare(ctx, trial.networks[reach.Head], withCauses, "checking Services without endpoints", reach.Options{
 		Only: func(d *reach.Destination) bool {
-			gainsEndpoints := unready.mayServe(d) || conditions[d.Request.Host] != ""
+			gainsEndpoints := unready.mayServe(d) || empty.has(d.Request.Host)
 			if gainsEndpoints && edited.mayServe(d) {
 				return true
 			}
@@ -72,17 +82,17 @@ func (a *Analysis) tryWithEndpoints(ctx context.Context) error {
 	})
 	if err == nil && checksReadiness {
 		a.dependsOnReadiness, err = a.differsOnceReady(ctx, &trial, skippedHosts, findings, gaps)
-		hidesFailure := slices.ContainsFunc(findings, func(f *finding) bool { return movesToEmptyService(f, conditions) })
+		hidesFailure := slices.ContainsFunc(findings, func(f *finding) bool { return movesToEmptyService(f, empty) })
 		a.dependsOnReadiness = a.dependsOnReadiness || hidesFailure
 	}
-	if len(conditions) > 0 {
-		a.addHiddenFailures(trial.comparison, findings, conditions)
+	if len(empty) > 0 {
+		a.addHiddenFailures(trial.comparison, findings, empty)
 	}
 	return err
 }
 
 // addHiddenFailures adds the failures that appear only when the Services without endpoints have some.
-func (a *Analysis) addHiddenFailures(trial *reach.Comparison, findings []*finding, conditions map[string]string) {
+func (a *Analysis) addHiddenFailures(trial *reach.Comparison, findings []*finding, empty emptyServices) {
 	known := map[subject]bool{}
 	for _, f := range a.findings {
 		known[f.destination()] = known[f.destination()] || f.Fate == broken
@@ -90,17 +100,17 @@ func (a *Analysis) addHiddenFailures(trial *reach.Comparison, findings []*findin
 	for _, f := range findings {
 		host := f.Host
 		for _, backend := range f.Before.AnsweredBy {
-			if conditions[host] == "" {
+			if !empty.has(host) {
 				host = backend.Service
 			}
 		}
-		condition := conditions[host]
-		// Only a route shows that an idle Service or port is still needed. Nothing depends on the route to a broken one.
+		condition := empty[host].condition
+		// Only a route shows that an idle Service or port is still needed. Only a known client depends on the route to a broken one.
 		isCleanup := f.After.Reason == dataplane.NoSuchHost || f.After.Reason == dataplane.NoServicePort ||
-			condition == onceRepaired && f.withdrawn
+			condition == onceRepaired && f.withdrawn && !a.hasKnownClient(trial, f)
 		switch {
 		case !effect.IsLost(&f.CallChange) || condition == "" || isCleanup:
-		case !a.mayStillBeUsed(trial, f, host):
+		case !a.mayStillBeUsed(trial, f, empty[host].Service):
 		case condition == onceRestored:
 			a.recordSecondFault(f)
 		case !known[f.destination()]:
@@ -113,12 +123,12 @@ func (a *Analysis) addHiddenFailures(trial *reach.Comparison, findings []*findin
 
 // mayStillBeUsed reports whether a hidden failure matters. A Service without endpoints may be retired, so passthrough traffic
 // and the edits of other namespaces matter only to a client that is known to need it.
-func (a *Analysis) mayStillBeUsed(trial *reach.Comparison, f *finding, service string) bool {
+func (a *Analysis) mayStillBeUsed(trial *reach.Comparison, f *finding, svc *dataplane.Service) bool {
+	return f.Fate == broken && a.mayAffect(svc.Namespace) || a.hasKnownClient(trial, f)
+}
+
+func (a *Analysis) hasKnownClient(trial *reach.Comparison, f *finding) bool {
 	index := a.dependencies[reach.Head]
-	namespace := strings.Split(service, ".")[1]
-	if f.Fate == broken && a.mayAffect(namespace) {
-		return true
-	}
 	for id := range f.clients.All {
 		if trial.Clients[id].Kind != reach.Workload {
 			continue
@@ -154,15 +164,18 @@ func (a *Analysis) mayAffect(namespace string) bool {
 	})
 }
 
-// mayAffectClientOf reports whether the change can affect a client that is known to need a host, as its Sidecar does.
-func (a *Analysis) mayAffectClientOf(host string) bool {
+// mayAffectRequestsTo reports whether the change can affect a Service, or a client that is known to need it, as its Sidecar does.
+func (a *Analysis) mayAffectRequestsTo(n *dataplane.Network, svc *dataplane.Service) bool {
+	if a.mayAffect(svc.Namespace) {
+		return true
+	}
 	isAffected := func(r dependency.Record) bool { return !r.Weak && a.mayAffect(r.Client.Namespace) }
-	return a.comparison.Searched() && slices.ContainsFunc(a.dependencies[reach.Head].Clients(host), isAffected)
+	return a.comparison.Searched() && slices.ContainsFunc(a.dependencies[reach.Head].Clients(n.Host(svc)), isAffected)
 }
 
 // idleBackends returns the workloads that leave a Service of either mesh without endpoints, and sets the conditions of those Services.
 // It omits a workload that the change removes or cannot affect.
-func (a *Analysis) idleBackends(conditions map[string]string) (idle []snapshot.Key) {
+func (a *Analysis) idleBackends(empty emptyServices) (idle []snapshot.Key) {
 	base := a.networks[reach.Base]
 	for i := range base.Mesh.Snapshot.Workloads {
 		n, w, condition := base, &base.Mesh.Snapshot.Workloads[i], onceScaledUp
@@ -173,11 +186,11 @@ func (a *Analysis) idleBackends(conditions map[string]string) (idle []snapshot.K
 		if inHead == nil || !isIdle(w) {
 			continue
 		}
-		for _, svc := range n.Services() {
-			isEmpty := svc.Namespace == w.Namespace && snapshot.Selects(svc.Spec.Selector, w.PodLabels) && len(n.Backends(svc)) == 0
-			if isEmpty && (a.mayAffect(w.Namespace) || a.mayAffectClientOf(n.Host(svc))) {
+		for _, svc := range n.ServicesIn(w.Namespace) {
+			isEmpty := snapshot.Selects(svc.Spec.Selector, w.PodLabels) && len(n.Backends(svc)) == 0
+			if isEmpty && a.mayAffectRequestsTo(n, svc) {
 				idle = append(idle, keyOf(w.Definition()))
-				conditions[n.Host(svc)] = condition
+				empty[n.Host(svc)] = emptyService{svc, condition}
 			}
 		}
 	}

@@ -89,7 +89,7 @@ func (a *Analysis) editsConcern(b *backends) bool {
 
 // movesToEmptyService reports whether more requests go to a Service that has endpoints only in the trial.
 // They work there, but fail if the unready pods merely become ready.
-func movesToEmptyService(f *finding, conditions map[string]string) bool {
+func movesToEmptyService(f *finding, empty emptyServices) bool {
 	return slices.ContainsFunc(f.After.AnsweredBy, func(after result.Answer) bool {
 		earlierShare := 0.0
 		for _, before := range f.Before.AnsweredBy {
@@ -97,7 +97,7 @@ func movesToEmptyService(f *finding, conditions map[string]string) bool {
 				earlierShare += before.Weight
 			}
 		}
-		return conditions[after.Service] != "" && (earlierShare == 0 || after.Weight > earlierShare+reach.Epsilon)
+		return empty.has(after.Service) && (earlierShare == 0 || increased(earlierShare, after.Weight))
 	})
 }
 

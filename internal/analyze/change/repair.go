@@ -18,33 +18,35 @@ import (
 
 // repairedServices finds the Services whose selector or target port names match no pod, and sets their conditions.
 // It returns them for each mesh without the faults of the base. If the base has none, it repairs those of the head.
-func (a *Analysis) repairedServices(conditions map[string]string) (repaired [2][]load.Object) {
+func (a *Analysis) repairedServices(empty emptyServices) (repaired [2][]load.Object) {
 	base, head := a.networks[reach.Base], a.networks[reach.Head]
 	oldPods, pods := localPodsByNamespace(base), localPodsByNamespace(head)
 	oldBackends, backends := podsByService(base, oldPods), podsByService(head, pods)
 	for _, old := range base.Services() {
 		current := head.Service(old.Namespace, old.Name)
-		if current == nil || old.Cluster != "" || old.IsAlias() || conditions[base.Host(old)] != "" ||
+		if current == nil || old.Cluster != "" || old.IsAlias() || empty.has(base.Host(old)) ||
 			len(old.Spec.Selector) == 0 || len(current.Spec.Selector) == 0 {
 			continue
 		}
 		name := [2]string{old.Namespace, old.Name}
 		selected := oldBackends[name]
-		if hasEndpoints(old, selected) && hasEndpoints(current, backends[name]) || !a.mayAffect(old.Namespace) {
+		if hasEndpoints(old, selected) && hasEndpoints(current, backends[name]) {
 			continue
 		}
 		is := intendedPods(current, pods[old.Namespace], selected)
 		was := intendedPods(old, oldPods[old.Namespace], is)
-		if len(was) == 0 || len(is) == 0 {
+		if len(was) == 0 || len(is) == 0 || !a.mayAffectRequestsTo(base, old) {
 			continue
 		}
 		faults := serviceFaults{selector: len(selected) == 0, ports: unmatchedPorts(old, was)}
 		if object, changed := faults.repair(old, was, current); changed {
-			repaired[reach.Base], conditions[base.Host(old)] = append(repaired[reach.Base], object), onceRepaired
+			empty[base.Host(old)] = emptyService{old, onceRepaired}
+			repaired[reach.Base] = append(repaired[reach.Base], object)
 			object, _ = faults.repair(current, is, current)
 			repaired[reach.Head] = append(repaired[reach.Head], object)
 		} else if object, changed = (serviceFaults{true, unmatchedPorts(current, is)}).repair(current, is, old); changed {
-			repaired[reach.Head], conditions[base.Host(old)] = append(repaired[reach.Head], object), onceRestored
+			empty[base.Host(old)] = emptyService{old, onceRestored}
+			repaired[reach.Head] = append(repaired[reach.Head], object)
 		}
 	}
 	return repaired

@@ -144,6 +144,14 @@ func (n *Network) Services() []*Service {
 	return all
 }
 
+// ServicesIn is like Services, for one namespace.
+func (n *Network) ServicesIn(namespace string) (list []*Service) {
+	for _, c := range n.clusters {
+		list = append(list, c.services().byNamespace[namespace]...)
+	}
+	return list
+}
+
 // Service returns a Kubernetes Service of the Network's own cluster, or nil.
 func (n *Network) Service(namespace, name string) *Service {
 	return n.services().byName[objectName{namespace, name}]

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
@@ -149,20 +151,21 @@ func FailingRequests(d *result.Diff) (n int) {
 
 // requestsTo counts hosts, as the headline does, because the requests are only samples. It returns "" if no change matches.
 func requestsTo(d *result.Diff, matches func(*result.CallChange) bool, effect string) string {
-	if n := countHosts(d, matches); n > 0 {
+	if n := len(Hosts(d, matches)); n > 0 {
 		return "requests to " + count(n, "host ", "hosts ") + effect
 	}
 	return ""
 }
 
-func countHosts(d *result.Diff, matches func(*result.CallChange) bool) int {
-	hosts := map[string]bool{}
+// Hosts returns the hosts of the changed requests that match.
+func Hosts(d *result.Diff, matches func(*result.CallChange) bool) sets.Set[string] {
+	hosts := sets.New[string]()
 	for i := range d.Calls {
 		if c := &d.Calls[i]; matches(c) {
-			hosts[cmp.Or(c.Host, c.Call.Host)] = true
+			hosts.Insert(cmp.Or(c.Host, c.Call.Host))
 		}
 	}
-	return len(hosts)
+	return hosts
 }
 
 // ReportedHosts counts the hosts whose requests match the first condition that fails.
@@ -173,7 +176,7 @@ func ReportedHosts(d *result.Diff, conditions []Condition) int {
 		return 0
 	}
 	blocks := Blocks(conditions[first : first+1])
-	return countHosts(d, func(c *result.CallChange) bool { return c.Fate != result.CallUnjudged && blocks(c) })
+	return len(Hosts(d, func(c *result.CallChange) bool { return c.Fate != result.CallUnjudged && blocks(c) }))
 }
 
 func differs(d *result.Diff) bool { return differences(d) != "" }

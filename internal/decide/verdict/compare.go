@@ -1,7 +1,6 @@
 package verdict
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -51,21 +50,12 @@ func (o Options) compare(ctx context.Context, base, head *input.Mesh) (*result.D
 
 // warnOfTemporaryFailures names the hosts that the change breaks only for as long as some pods are not ready.
 func warnOfTemporaryFailures(recovered, current *result.Diff) {
-	hosts := sets.List(lostHosts(current).Difference(lostHosts(recovered)))
+	fails := func(c *result.CallChange) bool { return c.Fate == result.CallFails }
+	hosts := sets.List(gate.Hosts(current, fails).Difference(gate.Hosts(recovered, fails)))
 	if len(hosts) > 0 {
 		text := "After this change, requests to " + textui.Examples(hosts, 3) + " fail until their pods are ready."
 		recovered.Warnings = append(recovered.Warnings, result.Warning{Text: text})
 	}
-}
-
-func lostHosts(d *result.Diff) sets.Set[string] {
-	hosts := sets.New[string]()
-	for i := range d.Calls {
-		if c := &d.Calls[i]; c.Fate == result.CallFails {
-			hosts.Insert(cmp.Or(c.Host, c.Call.Host))
-		}
-	}
-	return hosts
 }
 
 // isSettled is false if the outage itself can be the reason for a result, as it can for a gap, a lint finding or an unreachable route.

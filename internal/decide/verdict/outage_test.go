@@ -16,6 +16,7 @@ func TestMissingEndpointsHideNoFailure(t *testing.T) {
 	unused := strings.Replace(shop, cart, stopped, 1) + meshtest.Object("PeerAuthentication", "shop/default", "mtls: {mode: STRICT}")
 	client := meshtest.Workload{Name: "front/job"}.String()
 	used := unused + strings.Replace(client, "image:", "env: [{name: CART_URL, value: 'http://cart.shop'}], image:", 1)
+	mistyped := strings.NewReplacer(stopped, cart, "selector: {app: cart}", "selector: {app: crat}").Replace
 	sidecar := func(hosts string) string {
 		return meshtest.Object("Sidecar", "front/default", "egress: [{hosts: ["+hosts+"]}]")
 	}
@@ -33,15 +34,18 @@ func TestMissingEndpointsHideNoFailure(t *testing.T) {
 		base, head, want string
 		warns            bool
 	}{
-		"Sidecar drops a needed idle Service":  {base: used, head: used + sidecar("./*"), want: "failed"},
-		"Sidecar keeps a needed idle Service":  {base: used, head: used + sidecar("shop/*"), want: "passed"},
-		"Sidecar drops an unused idle Service": {base: unused, head: unused + sidecar("./*"), want: "passed"},
-		"plaintext to a needed idle Service":   {base: used, head: used + plaintext, want: "failed"},
-		"denial of an evicted pod":             {base: evicted, head: evicted + denyAll, want: "failed"},
-		"harmless rule for an evicted pod":     {base: evicted, head: evicted + harmless, want: "passed"},
-		"terminating pod gets no replacement":  {base: terminating, head: strings.Replace(terminating, cart, stopped, 1), want: "failed"},
-		"harmless rule for a terminating pod":  {base: terminating, head: terminating + harmless, want: "passed"},
-		"route to an unready pod":              {base: canary, head: canary + toCanary, want: "passed", warns: true},
+		"Sidecar drops a needed idle Service":    {base: used, head: used + sidecar("./*"), want: "failed"},
+		"Sidecar keeps a needed idle Service":    {base: used, head: used + sidecar("shop/*"), want: "passed"},
+		"Sidecar drops an unused idle Service":   {base: unused, head: unused + sidecar("./*"), want: "passed"},
+		"plaintext to a needed idle Service":     {base: used, head: used + plaintext, want: "failed"},
+		"Sidecar drops a needed broken Service":  {base: mistyped(used), head: mistyped(used) + sidecar("./*"), want: "failed"},
+		"Sidecar keeps a needed broken Service":  {base: mistyped(used), head: mistyped(used) + sidecar("shop/*"), want: "passed"},
+		"Sidecar drops an unused broken Service": {base: mistyped(unused), head: mistyped(unused) + sidecar("./*"), want: "passed"},
+		"denial of an evicted pod":               {base: evicted, head: evicted + denyAll, want: "failed"},
+		"harmless rule for an evicted pod":       {base: evicted, head: evicted + harmless, want: "passed"},
+		"terminating pod gets no replacement":    {base: terminating, head: strings.Replace(terminating, cart, stopped, 1), want: "failed"},
+		"harmless rule for a terminating pod":    {base: terminating, head: terminating + harmless, want: "passed"},
+		"route to an unready pod":                {base: canary, head: canary + toCanary, want: "passed", warns: true},
 	} {
 		files{"old.yaml": c.base, "new.yaml": c.head}.write(t)
 		r := settings.Request{NoFile: true}
