@@ -293,7 +293,7 @@ func scraped(s *result.Scraped) part {
 	p := part{title: "Current pod metrics", rows: [][]string{{"POD", "CONNECTIONS", "MEMORY", "PREDICTED", "PREDICTED PEAK"}}}
 	for _, pod := range s.Pods {
 		p.rows = append(p.rows, []string{
-			pod.Name, fmt.Sprint(pod.Connections), measuredText(pod.Resident), memoryText(pod.Quiet), memoryText(max(pod.Peak, pod.Resident)),
+			pod.Name, fmt.Sprint(pod.Connections), measuredText(pod.Resident), memoryText(pod.Quiet), memoryText(pod.Peak),
 		})
 	}
 	if slices.ContainsFunc(s.Pods, func(pod result.ScrapedPod) bool { return pod.Highest > 0 }) {
@@ -310,6 +310,9 @@ func scraped(s *result.Scraped) part {
 		"Proxy connections are %s. The number of connections per istiod pod varies by %s. "+
 			"For comparison, the expected variation is %s if each proxy picks a pod at random.",
 		balance, percentText(s.Variation), percentText(s.Floor))}
+	if slices.ContainsFunc(s.Pods, func(pod result.ScrapedPod) bool { return pod.Resident > pod.Quiet }) {
+		p.notes = append(p.notes, "Every scenario includes the memory that these pods use above the prediction.")
+	}
 	if slices.ContainsFunc(s.Pods, func(pod result.ScrapedPod) bool { return pod.Resident == 0 }) {
 		p.notes = append(p.notes, "Memory is unknown where the metrics lack process_resident_memory_bytes. Use the server that scrapes istiod.")
 	} else if !slices.ContainsFunc(s.Pods, func(pod result.ScrapedPod) bool { return 3*pod.Resident > 2*pod.Quiet }) {

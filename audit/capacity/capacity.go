@@ -97,8 +97,9 @@ func Estimate(q Question) *result.Capacity {
 	}
 	out.Gaps = append(out.Gaps,
 		result.Gap{Kind: result.Assumed,
-			Text: "the memory model was measured with up to 9,500 connections, 20,000 endpoints and 2 CPUs. Its estimates are typically off by " +
-				"15%, and peaks can be 30% higher than predicted"})
+			Text: "the memory model was measured with up to 9,500 connections, 20,000 endpoints and 2 CPUs. In production-like meshes, " +
+				"istiod needed 9% to 46% more than predicted. Without a memory limit, it can need two to three times the prediction " +
+				"when all proxies reconnect"})
 	return out
 }
 
@@ -223,6 +224,7 @@ func (e *istiod) loadOf(l *result.Load, connections float64, s *result.Settings)
 		names: float64(l.Names) / all, bytes: float64(l.Bytes) / all,
 		largestAssignment: float64(l.LargestAssignments) / all, injectedPods: float64(l.InjectedPods), plainPods: float64(l.PlainPods),
 		inFlight: float64(busy), extraInFlight: float64(s.PushThrottle.Value - busy), tls: true, gcPercent: float64(s.GC.Value), own: e.Calibration, times: e.times(),
+		unexplained: e.unexplained(),
 	}
 }
 

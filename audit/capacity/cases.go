@@ -112,6 +112,12 @@ func (e *istiod) add(m *moment, which, pods int, connections float64, text strin
 	default:
 		c.Verdict = result.WillNotFit
 	}
+	if !e.reducesLoad(m, which, &l) {
+		pod := e.raiseToRecentHigh(&c)
+		if pod != "" && which == 0 {
+			c.Text = joined(c.Text, "PEAK is the 7-day high of "+pod+", which exceeds the estimate")
+		}
+	}
 	e.Cases, e.loads = append(e.Cases, c), append(e.loads, l)
 }
 

@@ -20,7 +20,8 @@ const step = 128 * mebi
 // mostPods bounds the pods that are advised.
 const mostPods = 100
 
-// worstError is the highest ratio of a measured peak to its prediction (conformance/measurements.md).
+// worstError is the highest ratio of a measured peak to its prediction, in the meshes that the model was fitted to
+// (conformance/measurements.md).
 const worstError = 1.3
 
 func roundUp(bytes float64) int64 { return (int64(bytes) + step - 1) / step * step }
@@ -36,22 +37,15 @@ func (e *istiod) highestPeak() float64 {
 
 // neededMemory sizes the limit for the highest peak, and the request for steady use, so that an autoscaler adds no pods for it.
 func (e *istiod) neededMemory() (request, limit int64) {
-	var steady, unexplained, measured int64
+	var steady int64
 	for i := range e.Cases {
 		steady = max(steady, e.Cases[i].Quiet)
-	}
-	if e.Scraped != nil {
-		for _, p := range e.Scraped.Pods {
-			unexplained = max(unexplained, p.Resident-int64(float64(p.Quiet)*max(e.Scraped.Times, 1)))
-			measured = max(measured, p.Highest, p.Resident)
-		}
 	}
 	utilization := 1.0
 	if e.scales() {
 		utilization = aimed
 	}
-	peak := max(e.highestPeak()+float64(unexplained), float64(measured))
-	return roundUp(float64(steady+unexplained) / utilization), roundUp(worstError * peak)
+	return roundUp(float64(steady) / utilization), roundUp(worstError * e.highestPeak())
 }
 
 // reasonNotToLower is empty if the estimate is reliable enough to recommend less memory than istiod has.

@@ -27,6 +27,8 @@ type podLoad struct {
 
 	own   *result.Calibration // to pods of this mesh; nil: none
 	times float64             // by which its pods were seen to use more; 0: 1
+
+	unexplained float64 // the most bytes that a pod was seen to use above its predicted steady memory
 }
 
 // The range in which the formulas were compared with a real istiod (conformance/measurements.md).
@@ -59,7 +61,9 @@ func (l *podLoad) live() float64 {
 
 // quiet is the resident memory in bytes soon after pushes, however many there were at
 // once beyond what the processors keep busy.
-func (l *podLoad) quiet() float64 {
+func (l *podLoad) quiet() float64 { return l.withMeasured(l.predictedQuiet()) }
+
+func (l *podLoad) predictedQuiet() float64 {
 	return l.calibrated(mebi*(112+0.016*l.cached()+l.connections*(0.235+0.00037*l.names)+2.1*l.flying(0)) + l.encryption())
 }
 
@@ -67,7 +71,13 @@ func (l *podLoad) quiet() float64 {
 // are far more endpoints than were measured.
 func (l *podLoad) peak() float64 {
 	mebibytes := 126 + 0.0155*l.cached() + l.connections*(0.27+0.00042*l.names) + 2.9*l.flying(l.extraInFlight)
-	return max(l.quiet(), l.calibrated(mebi*mebibytes+l.encryption())) + l.endpointPush()
+	return l.withMeasured(max(l.predictedQuiet(), l.calibrated(mebi*mebibytes+l.encryption())) + l.endpointPush())
+}
+
+// withMeasured raises a prediction to agree with the running pods. One sample cannot show whether their extra memory
+// grows with the load or is constant, as cached Secrets are, so the larger result applies.
+func (l *podLoad) withMeasured(predicted float64) float64 {
+	return max(predicted*l.times, predicted+l.unexplained)
 }
 
 // endpointPush is the extra memory in bytes for a change of the largest Service. gRPC queues one message
@@ -81,7 +91,7 @@ func (l *podLoad) endpointPush() float64 {
 // transient scales a short allocation. A calibration is fitted to averages, which do not show it.
 // A low GOGC was not measured with one, so it reduces nothing.
 func (l *podLoad) transient(bytes float64) float64 {
-	return bytes * max(1, (1+l.gcPercent/100)/2) * cmp.Or(l.times, 1)
+	return bytes * max(1, (1+l.gcPercent/100)/2)
 }
 
 // calibrated is what was measured, collected under the pod's GOGC, as the user's own pods
@@ -91,7 +101,7 @@ func (l *podLoad) calibrated(memory float64) float64 {
 	if l.own != nil {
 		memory = max(l.own.Sent.Base+l.own.Sent.Slope*memory, 0)
 	}
-	return memory * cmp.Or(l.times, 1)
+	return memory
 }
 
 // filePages is the part of the memory that is not Go's: the binary.

@@ -55,9 +55,10 @@ func TestScrapes(t *testing.T) {
 	// A pod that uses three times what it is predicted to have at a peak is believed.
 	peak := i.Scraped.Pods[2].Peak
 	q.Scrapes[2].Resident = 3 * peak
-	if now := capacity.Estimate(q).Istiods[0]; math.Abs(float64(now.Cases[0].Peak)/float64(3*peak)-1) > 0.001 ||
+	withPush := 3*peak + peak - i.Scraped.Pods[2].Quiet
+	if now := capacity.Estimate(q).Istiods[0]; math.Abs(float64(now.Cases[0].Peak)/float64(withPush)-1) > 0.001 ||
 		!strings.Contains(strings.Join(now.Assumed, "\n"), "3.0 times the predicted memory. The metrics show that istiod-2") {
-		t.Errorf("%+v, %q, want a peak of %d", now.Cases[0], now.Assumed, 3*peak)
+		t.Errorf("%+v, %q, want a peak of %d", now.Cases[0], now.Assumed, withPush)
 	}
 	if now, lost := i.Cases[0], i.Cases[2]; now.Connections != 80 || lost.Connections != 90 {
 		t.Errorf("the fullest has %d connections, and %d with one lost; want 80 and 90", now.Connections, lost.Connections)
@@ -105,8 +106,45 @@ func TestScrapedMemory(t *testing.T) {
 	a := &result.Audit{Groups: []result.Group{{ID: "g"}}, Proxies: []result.Proxy{{Revision: "default", Group: "g"}}}
 	a.Mesh.ControlPlanes = []result.ControlPlane{{Revision: "default", Version: "1.31.0", Ref: result.Ref{Kind: "Deployment", Namespace: "istio-system", Name: "istiod"}}}
 	i := capacity.Estimate(capacity.Question{Snapshot: read.Snapshot(), Audit: a, Scrapes: []capacity.Scrape{{Pod: "a", Connections: 1, Resident: 1000 << 20}}}).Istiods[0]
-	if i.Verdict != result.Tight || i.Cases[0].Peak>>20 != 1000 || i.Enough.Limit < 1000<<20 {
+	const push = 126 - 112 // MiB, from the constants of the two formulas
+	if i.Verdict != result.Tight || i.Cases[0].Peak>>20 != 1000+push || i.Enough.Limit < 1000<<20 {
 		t.Errorf("a pod uses 1000 of 1024 MiB: %s, %+v, %+v", i.Verdict, i.Cases[0], i.Enough)
+	}
+}
+
+// The model predicts about 153 MiB between pushes for these 100 connections, and 168 MiB at the peak.
+func TestMeasurementsDecideTheVerdict(t *testing.T) {
+	read, err := load.Bytes(t.Context(), "istiod.yaml", []byte(fmt.Sprintf(istiodYAML, 1, "1", "0", "1.31.0", "", "memory: 2Gi")), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := &result.Audit{Groups: []result.Group{{ID: "g"}}, Proxies: slices.Repeat([]result.Proxy{{Revision: "default", Group: "g"}}, 100)}
+	deployment := result.Ref{Kind: "Deployment", Namespace: "istio-system", Name: "istiod"}
+	a.Mesh.ControlPlanes = []result.ControlPlane{{Revision: "default", Version: "1.31.0", Ref: deployment}}
+	for name, c := range map[string]struct {
+		resident, high int64 // MiB
+		whatIf         capacity.WhatIf
+		want           result.Verdict
+	}{
+		"calm week":                     {150, 300, capacity.WhatIf{}, result.Fits},
+		"high near the limit":           {150, 2030, capacity.WhatIf{}, result.Tight},
+		"high above the limit":          {150, 2100, capacity.WhatIf{}, result.Tight},
+		"higher limit":                  {150, 2030, capacity.WhatIf{Memory: 4 << 30}, result.Fits},
+		"limit near the high":           {150, 1000, capacity.WhatIf{Memory: 1 << 30}, result.Tight},
+		"fewer connections":             {150, 2030, capacity.WhatIf{Connections: capacity.Amount{Times: 0.5}}, result.Fits},
+		"more connections":              {150, 2030, capacity.WhatIf{Connections: capacity.Amount{Times: 2}}, result.Tight},
+		"as predicted":                  {150, 0, capacity.WhatIf{Memory: 210 << 20}, result.Fits},
+		"slightly above the prediction": {180, 0, capacity.WhatIf{Memory: 210 << 20}, result.Tight},
+	} {
+		pod := capacity.Scrape{Pod: "a", Connections: 100, Resident: c.resident << 20, Highest: c.high << 20}
+		q := capacity.Question{Snapshot: read.Snapshot(), Audit: a, Scrapes: []capacity.Scrape{pod}, WhatIf: c.whatIf}
+		got := capacity.Estimate(q).Istiods[0]
+		if got.Verdict != c.want {
+			t.Errorf("%s: got %q, want %q: %+v", name, got.Verdict, c.want, got.Cases)
+		}
+		if peak := got.Cases[0].Peak; peak < max(pod.Resident, pod.Highest) || got.Enough.Limit < peak {
+			t.Errorf("%s: the peak %d or the limit %d is below a measurement", name, peak, got.Enough.Limit)
+		}
 	}
 }
 

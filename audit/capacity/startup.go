@@ -20,7 +20,7 @@ const decodedListFactor = 4
 func (l *podLoad) startup() float64 {
 	idle := *l
 	idle.connections = 0
-	return idle.peak() + l.transient(decodedListFactor*(injectedPodBytes*l.injectedPods+plainPodBytes*l.plainPods))
+	return idle.peak() + max(l.times, 1)*l.transient(decodedListFactor*(injectedPodBytes*l.injectedPods+plainPodBytes*l.plainPods))
 }
 
 // requestsStreamingLists reports whether istiod asks for streaming lists by default. The API server and etcd must also support them.

@@ -162,7 +162,7 @@ type Case struct {
 	Connections int     `json:"connections"` // connections on the busiest pod
 	Live        int64   `json:"liveBytes"`   // heap that is in use after a garbage collection
 	Quiet       int64   `json:"quietBytes"`  // resident memory between pushes
-	Peak        int64   `json:"peakBytes"`   // resident memory during a full push
+	Peak        int64   `json:"peakBytes"`   // resident memory during a full push, or a higher 7-day high
 	Memory      int64   `json:"memoryBytes"` // memory available to the pod
 	Text        string  `json:"text,omitempty"`
 	// True if the load exceeds the measured range of connections per pod, endpoints or Service size.

@@ -51,3 +51,11 @@ func TestHeadlineHidesNoCostOrSaving(t *testing.T) {
 		}
 	}
 }
+
+func TestIstiodSavingIsRounded(t *testing.T) {
+	for bytes, want := range map[int64]string{200 << 10: "<1 MiB", 2700 << 10: "~3 MiB", 233 << 20: "~230 MiB", 1270 << 20: "~1300 MiB"} {
+		if got := memory(suggest.Saving{IstiodMemory: bytes}); got != want {
+			t.Errorf("%d bytes: got %s, want %s", bytes, got, want)
+		}
+	}
+}

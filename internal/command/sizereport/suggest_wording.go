@@ -3,6 +3,7 @@ package sizereport
 import (
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -187,7 +188,15 @@ var outcomeTexts = map[suggest.Outcome]string{
 	suggest.Passthrough: "requests pass through without mTLS or routing rules",
 }
 
-func memory(s suggest.Saving) string { return fmt.Sprintf("%.1f MiB", float64(s.IstiodMemory)/(1<<20)) }
+// memory rounds istiod's saving to whole MiB and two significant digits, because the estimate is rough (docs/accuracy.md).
+func memory(s suggest.Saving) string {
+	mebibytes := float64(s.IstiodMemory) / (1 << 20)
+	if math.Abs(mebibytes) < 1 {
+		return "<1 MiB"
+	}
+	step := max(1, math.Pow10(int(math.Log10(math.Abs(mebibytes)))-1))
+	return fmt.Sprintf("~%.0f MiB", math.Round(mebibytes/step)*step)
+}
 
 func proposalName(p *suggest.Proposal) string { return p.Object.Namespace + "/" + p.Object.Name }
 
