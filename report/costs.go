@@ -33,7 +33,7 @@ func printHeadline(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 	if text := costtext.MeasuredMemory(a.Proxies); text != "" {
 		w.Paragraph(text)
 	}
-	printUnexplainedMemory(w, a.Proxies...)
+	printMemoryWarnings(w, a.Proxies...)
 	if a.Mesh.Partial != "" && !o.Announced {
 		w.Headline(textui.Warning, "PARTIAL:", "only namespace "+a.Mesh.Partial+" was read. Resources in other namespaces are missing.")
 	}
@@ -41,8 +41,8 @@ func printHeadline(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 	printLargeMessages(w, a.Costs)
 }
 
-func printUnexplainedMemory(w *textui.Printer, proxies ...result.Proxy) {
-	if text := costtext.UnexplainedMemory(proxies); text != "" {
+func printMemoryWarnings(w *textui.Printer, proxies ...result.Proxy) {
+	for _, text := range costtext.MemoryWarnings(proxies) {
 		w.Headline(textui.Warning, "WARNING:", text)
 	}
 }

@@ -40,10 +40,20 @@ func remedy(blocker result.Cause) string {
 		return "add a ReferenceGrant for " + refName(blocker.Object) + " in namespace " + blocker.Requires.Namespace
 	case !blocker.Requires.IsZero():
 		return "allow the route in a listener of " + refText(blocker.Requires)
+	case blocker.Word == result.CauseUnknownSubset && blocker.Object.Kind != "DestinationRule":
+		return "define the subset in a DestinationRule for " + refText(blocker.Object)
 	case blocker.Word == result.CauseNoRules:
 		return "allow the blocked clients in " + ownAllowPolicy
 	}
 	return ""
+}
+
+// remedyKind returns the kind of resource that a blocker's remedy edits.
+func remedyKind(blocker result.Cause) string {
+	if blocker.Word == result.CauseUnknownSubset {
+		return "DestinationRule"
+	}
+	return cmp.Or(blocker.Requires, blocker.Object).Kind
 }
 
 // waypointRemedy is like remedy, for a request that the pods behind a waypoint deny. Allowing the client there would not help,
@@ -80,7 +90,7 @@ func (v *diffView) remedies() (steps []string) {
 		}
 		blocker := blockerOf(c)
 		editsRemedy := slices.ContainsFunc(c.Causes, func(id string) bool { // then causeFix already names it
-			return v.inputs[id] != nil && v.inputs[id].Ref().Kind == cmp.Or(blocker.Requires, blocker.Object).Kind
+			return v.inputs[id] != nil && v.inputs[id].Ref().Kind == remedyKind(blocker)
 		})
 		if step := remedy(blocker); step != "" && !editsRemedy {
 			steps = append(steps, step)

@@ -46,7 +46,7 @@ func Proxy(out io.Writer, a *result.Audit, p *result.Proxy, o ProxyOptions) erro
 	}
 	w.Text(size)
 	printProxyMemory(w, a, p.Memory)
-	printUnexplainedMemory(w, *p)
+	printMemoryWarnings(w, *p)
 	printLargeMessages(w, a.Costs)
 	if p.Kind == result.Waypoint && o.Type == "" && o.Host == "" {
 		printWaypointServices(w, s, limit(o.Summary == nil, resourceRows))

@@ -17,7 +17,7 @@ import (
 const (
 	UnknownHost     = result.CauseUnknownHost
 	UnknownPort     = "unknown-port"
-	UnknownSubset   = "unknown-subset"
+	UnknownSubset   = result.CauseUnknownSubset
 	NamespaceUnread = "discovery-selectors"
 	NoEndpoint      = "no-endpoint"
 	NoServer        = "no-server" // of a Gateway, for the name that was called

@@ -87,6 +87,7 @@ func (x *explainer) call(q Question, secrets *missingSecrets) (*Answer, error) {
 	out := x.answer(ends, q.NoFix || q.Dump != nil) // an edit changes what istiod sends, not what a dump has
 	out.Outcome.Notes = append(out.Outcome.Notes, q.DumpNotes...)
 	out.Saw = sighting(q.Saw, ends)
+	x.addConnectionReuse(out.Saw, &ends[0])
 	out.Why = append(x.runtimeLimits(q.Saw, ends), out.Why...)
 	if predicted != nil && (predicted.Outcome.Status != out.Outcome.Status || predicted.Outcome.Flag != out.Outcome.Flag || predicted.Outcome.Works != out.Outcome.Works) {
 		out.Predicted = &predicted.Outcome

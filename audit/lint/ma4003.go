@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 )
 
 var gatewayUnfiltered = &Rule{
@@ -24,7 +25,8 @@ var gatewayUnfiltered = &Rule{
 				p.Report(result.Finding{
 					Object: view.Istiod.Ref(), Field: "spec.template.spec.containers[0].env",
 					Message: "gateways receive clusters that no route uses",
-					Cause:   fmt.Sprintf("PILOT_FILTER_GATEWAY_CLUSTER_CONFIG is not enabled. Unused clusters make up %s.", unused) + suggestHint,
+					Cause: fmt.Sprintf("PILOT_FILTER_GATEWAY_CLUSTER_CONFIG is not enabled. Unused clusters make up %s.", unused) +
+						" The setting has a risk. " + dependency.GatewayFilterRisk + suggestHint,
 				}, unused.groups...)
 			}
 		}

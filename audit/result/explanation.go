@@ -175,11 +175,12 @@ type Cause struct {
 
 // Values of Cause.Word that decide the advice in a report.
 const (
-	CauseNoRules      = "no-rules"      // an ALLOW policy without rules, which denies by default
-	CauseNotInjected  = "not-injected"  // the resource that leaves a pod without a proxy
-	CauseSimilarName  = "similar-name"  // a Service that an unknown host was probably meant to name
-	CauseSubsetLabels = "subset-labels" // the DestinationRule of a subset that has no endpoints
-	CauseUnknownHost  = "unknown-host"  // a service that does not exist
+	CauseNoRules       = "no-rules"       // an ALLOW policy without rules, which denies by default
+	CauseNotInjected   = "not-injected"   // the resource that leaves a pod without a proxy
+	CauseSimilarName   = "similar-name"   // a Service that an unknown host was probably meant to name
+	CauseSubsetLabels  = "subset-labels"  // the DestinationRule of a subset that has no endpoints
+	CauseUnknownSubset = "unknown-subset" // the DestinationRule that lacks a subset, or the service if it has no rule
+	CauseUnknownHost   = "unknown-host"   // a service that does not exist
 
 	CauseWaypointIdentity = "waypoint-identity" // a waypoint that the policies of the destination's pods do not allow
 	CauseWaypointBypassed = "waypoint-bypassed" // a Service whose waypoint a gateway does not use

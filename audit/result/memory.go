@@ -10,6 +10,8 @@ type ProxyMemory struct {
 	StartBytes int64 `json:"startBytes"` // after start-up
 	PeakBytes  int64 `json:"peakBytes"`  // after a change that replaces all clusters and listeners; for ztunnel, during start-up
 	Workers    int   `json:"workers"`    // number of worker threads; 0 for ztunnel
+	// The part of "startBytes" that the proxy would not need with Istio's default of two worker threads.
+	ExtraWorkerBytes int64 `json:"extraWorkerBytes,omitempty"`
 	// The container's memory limit; omitted if it has none, or if a snapshot does not record it.
 	LimitBytes int64 `json:"limitBytes,omitempty"`
 	// True if the number of workers depends on a node or an Istio installation that is not in the input.

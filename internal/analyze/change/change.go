@@ -216,6 +216,7 @@ func (a *Analysis) run(ctx context.Context, base, head Side, addContentChanges f
 	countEnrolled(d, a.networks[reach.Base], a.networks[reach.Head], a.selected)
 	err = addContentChanges()
 	a.warnLostFailover()
+	a.warnOfGatewayFilter(d)
 	a.addCoverageGaps(d)
 	return err
 }

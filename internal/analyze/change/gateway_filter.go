@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 )
 
@@ -40,4 +41,13 @@ func (a *Analysis) filteredClusterRace() string {
 		}
 	}
 	return ""
+}
+
+// warnOfGatewayFilter states the risk of turning on the cluster filter. Only later route changes show it.
+func (a *Analysis) warnOfGatewayFilter(d *result.Diff) {
+	filters := func(view *mesh.View) bool { return view.Flags.FilterGatewayClusterConfig }
+	isFiltered := func(pod *dataplane.Pod) bool { return pod.IsGateway() && filters(pod.Proxy().View) }
+	if !slices.ContainsFunc(a.networks[reach.Base].Mesh.Views, filters) && slices.ContainsFunc(a.networks[reach.Head].Pods(), isFiltered) {
+		d.Warnings = append(d.Warnings, result.Warning{Text: "The change turns on the gateway cluster filter. " + dependency.GatewayFilterRisk})
+	}
 }

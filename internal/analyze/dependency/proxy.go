@@ -20,6 +20,10 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/podtext"
 )
 
+// GatewayFilterRisk accompanies every recommendation of the gateway cluster filter (istio/istio#29131).
+const GatewayFilterRisk = "Live requests briefly get 503 whenever a route switches to another Service, " +
+	"or a new route arrives before its cluster. diff --fail-on unsafe-order reports such a switch."
+
 // ReferencedServices is the EnvoyFilter annotation that exempts services from the gateway cluster filter.
 const ReferencedServices = "envoyfilter.istio.io/referenced-services"
 

@@ -97,8 +97,32 @@ func (s *Summary) alwaysDenied() bool {
 
 // SameRouting reports whether the same backends receive the same shares, with the same redirects.
 func (s *Summary) SameRouting(other *Summary) bool {
+	if s.repeatsProxyResponse(other.Worst) && other.repeatsProxyResponse(s.Worst) {
+		return true // no backend receives the request, so it does not matter which cluster led to the proxy
+	}
 	same := func(a, b BackendShare) bool { return a.Backend == b.Backend && CompareShares(a.Share, b.Share) == 0 }
 	return slices.EqualFunc(s.Backends, other.Backends, same) && s.Worst.Outcome.Location == other.Worst.Outcome.Location
+}
+
+// repeatsProxyResponse reports whether every path ends with the same redirect as another, or the same workload's direct response.
+func (s *Summary) repeatsProxyResponse(other *dataplane.Path) bool {
+	want := &other.Outcome
+	isRedirect := want.Reason == dataplane.Redirected || want.Reason == dataplane.RedirectedToHTTPS
+	if !isRedirect && want.Reason != dataplane.DirectResponse {
+		return false
+	}
+	for i := range s.Paths {
+		p := &s.Paths[i]
+		isSameResponse := p.Outcome.Reason == want.Reason && p.Outcome.Status == want.Status && p.Outcome.Location == want.Location
+		if !isSameResponse || !isRedirect && !isSameWorkload(p.Last().Flow.At, other.Last().Flow.At) {
+			return false
+		}
+	}
+	return true
+}
+
+func isSameWorkload(a, b *dataplane.Pod) bool {
+	return a != nil && b != nil && WorkloadName(a) == WorkloadName(b)
 }
 
 // Equal reports whether two summaries are equivalent for a client. All failures are equivalent.

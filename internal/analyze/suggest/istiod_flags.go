@@ -23,8 +23,7 @@ func (a *advisor) gatewayFilter() []candidate {
 	}
 	note := Note{
 		Kind: GatewayClusterFilter, name: "Gateway cluster filter", Title: "Stop sending unused clusters to gateways",
-		Risk: "Live requests briefly get 503 whenever a route switches to another Service, or a new route arrives before its cluster. " +
-			"diff --fail-on unsafe-order reports such a switch.",
+		Risk: dependency.GatewayFilterRisk,
 	}
 	if reason := a.droppedReference(); reason != "" {
 		a.skip(note.Title, reason)

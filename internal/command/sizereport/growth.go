@@ -51,6 +51,9 @@ func growthVerdict(r *growth.Report, file string) htmlreport.Message {
 	} else if delta < 0 {
 		m.Text = "Proxy configuration shrank by " + amount + " since " + file + "."
 	}
+	if cause := largestCause(r); cause.bytes != 0 {
+		m.Text += " The largest cause is " + cause.name + " (" + signedBytes(cause.bytes) + ")."
+	}
 	if r.FromManifests {
 		m.Style = textui.Warning
 		m.Label = "MANIFESTS, NOT THE CLUSTER:"
@@ -122,11 +125,14 @@ func growthResourceName(r *growth.Resource) string {
 
 // followsProxyCount reports whether a resource grew or shrank only because the number of proxies did.
 func followsProxyCount(r *growth.Resource, proxies growth.Change) bool {
+	receivers := r.Proxies.Delta()
+	return hasSameSize(r) && receivers != 0 && min(proxies.Delta(), 0) <= receivers && receivers <= max(proxies.Delta(), 0)
+}
+
+func hasSameSize(r *growth.Resource) bool {
 	const tolerance = 0.05 // proxies receive different amounts for one resource, so the mean depends on which ones run
 	size := r.Bytes.Per(r.Proxies)
-	hasSameSize := math.Abs(float64(size.Delta())) <= tolerance*float64(size.Before)
-	receivers := r.Proxies.Delta()
-	return hasSameSize && receivers != 0 && min(proxies.Delta(), 0) <= receivers && receivers <= max(proxies.Delta(), 0)
+	return math.Abs(float64(size.Delta())) <= tolerance*float64(size.Before)
 }
 
 // GrowthText writes the growth since a snapshot file.

@@ -37,7 +37,7 @@ func ScopeHTML(w io.Writer, c *audit.Computation, input string) error {
 	if a.Mesh.Partial != "" {
 		page.Alerts = []htmlreport.Message{{Style: textui.Warning, Label: "PARTIAL:", Text: "Only namespace " + a.Mesh.Partial + " was read."}}
 	}
-	if text := costtext.UnexplainedMemory(a.Proxies); text != "" {
+	for _, text := range costtext.MemoryWarnings(a.Proxies) {
 		page.Alerts = append(page.Alerts, htmlreport.Message{Style: textui.Warning, Label: "WARNING:", Text: text})
 	}
 	for _, m := range a.Costs.LargeMessages {

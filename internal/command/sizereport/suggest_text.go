@@ -73,13 +73,17 @@ func (r *suggestPage) printRisk(p *textui.Printer) {
 	}
 }
 
-// printChanges prints the steps of the changes other than Sidecars. The default report has only those that save more than Sidecars.
-func (r *suggestPage) printChanges(p *textui.Printer) {
+// shownNotes counts the changes other than Sidecars that get their steps. By default, only those that save more than Sidecars do.
+func (r *suggestPage) shownNotes() int {
 	shown := len(r.Notes)
 	if i := slices.IndexFunc(r.Ranking, func(c suggest.Change) bool { return c.Kind == suggest.Sidecars }); i >= 0 && !r.all {
 		shown = i
 	}
-	shown = min(shown, r.rows)
+	return min(shown, r.rows)
+}
+
+func (r *suggestPage) printChanges(p *textui.Printer) {
+	shown := r.shownNotes()
 	if shown == 0 {
 		return
 	}
@@ -164,7 +168,7 @@ func (r *suggestPage) printRanking(p *textui.Printer) {
 			c.Name, textui.Bytes(c.Saving.Bytes), textui.Memory(c.Saving.ProxyMemory), memory(c.Saving), evidenceTexts[c.Evidence],
 		})
 	}
-	var notes []string
+	notes := r.gatewayFilterRisk(r.Ranking[:len(rows)-1])
 	if len(r.Ranking) > 1 && r.all {
 		notes = append(notes, rankingNote)
 	}
@@ -178,6 +182,16 @@ func (r *suggestPage) printRanking(p *textui.Printer) {
 	for _, note := range notes {
 		p.Text(note)
 	}
+}
+
+// gatewayFilterRisk returns a note if the report ranks the filter without its details. Unlike other changes, it can fail verified traffic.
+func (r *suggestPage) gatewayFilterRisk(ranked []suggest.Change) []string {
+	i := slices.IndexFunc(r.Notes, func(n suggest.Note) bool { return n.Kind == suggest.GatewayClusterFilter })
+	isRanked := slices.ContainsFunc(ranked, func(c suggest.Change) bool { return c.Kind == suggest.GatewayClusterFilter })
+	if !isRanked || i < r.shownNotes() {
+		return nil
+	}
+	return []string{"Risk of the gateway cluster filter: " + r.Notes[i].Risk}
 }
 
 func (r *suggestPage) printProposals(p *textui.Printer) {

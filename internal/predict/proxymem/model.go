@@ -141,7 +141,8 @@ func Estimate(c *Counts, s Settings) result.ProxyMemory {
 	return result.ProxyMemory{
 		StartBytes: start, PeakBytes: start + replacementModel.Bytes(&replaced, s.Workers, s.Stats),
 		Workers: s.Workers, WorkersAssumed: s.WorkersAssumed, LimitBytes: s.Limit, LimitAssumed: s.LimitAssumed(),
-		UnpricedFilters: c[UnpricedFilter] > 0,
+		UnpricedFilters:  c[UnpricedFilter] > 0,
+		ExtraWorkerBytes: start - startModel.Bytes(c, min(s.Workers, assumedWorkers), s.Stats),
 	}
 }
 

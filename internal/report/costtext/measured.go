@@ -67,7 +67,8 @@ func UnexplainedMemory(proxies []result.Proxy) string {
 		return ""
 	}
 	causes := "metrics with many label values, many open connections, buffered requests, Wasm or Lua filters, and leaks. " +
-		"Check /stats and /memory on Envoy's admin port"
+		"Check /stats and /memory on Envoy's admin port. To limit metrics, remove labels with tagOverrides in a Telemetry resource, " +
+		"or expire unused series with the pod annotation sidecar.istio.io/statsEvictionInterval"
 	if worst.Memory.Workers == 0 {
 		causes = "many open connections, metrics for many short-lived workloads, and leaks. Check ztunnel's metrics and Istio's release notes"
 	}
