@@ -3,10 +3,12 @@ package lint
 import (
 	"fmt"
 	"net/url"
+	"strings"
 
 	security "istio.io/api/security/v1beta1"
 
 	"github.com/mesh-audit/mesh-audit/audit/cause"
+	"github.com/mesh-audit/mesh-audit/audit/follow"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
@@ -29,6 +31,7 @@ var tokenKeysMissing = &Rule{
 				p.reportCallout(m, "proxies cannot fetch the JWKS from "+m.Host)
 			}
 		}
+		p.reportBlockedKeyFetches()
 		for _, view := range p.Mesh.Views {
 			if view.Policies == nil {
 				continue
@@ -43,6 +46,28 @@ var tokenKeysMissing = &Rule{
 			}
 		}
 	},
+}
+
+func (p *Pass) reportBlockedKeyFetches() {
+	for _, r := range p.Ways.Network().KeyFetches() {
+		ends, err := p.Ways.Trace(r.Request)
+		if err != nil {
+			continue
+		}
+		e := follow.Worst(ends)
+		if !e.Path.BlocksKeyFetch() {
+			continue
+		}
+		advice := ""
+		if e.Path.Last().Flow.At.InMesh() && e.Path.Last().Block == nil {
+			advice = " istiod has no mesh identity. Allow its request without mTLS on that port, or set PILOT_JWT_ENABLE_REMOTE_JWKS."
+		}
+		p.Report(result.Finding{
+			Object: r.Object, Field: r.Field, Symptom: "401",
+			Message: fmt.Sprintf("istiod cannot fetch the JWKS from %s:%d", r.Host, r.Port),
+			Cause:   strings.TrimSpace(p.describeBlocker(&e) + " Without cached keys, every JWT from this issuer is rejected." + advice),
+		})
+	}
 }
 
 // withoutKeys tells of a server of keys that is said to be a Service, and is none.

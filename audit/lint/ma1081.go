@@ -2,6 +2,7 @@ package lint
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/explain"
 	"github.com/mesh-audit/mesh-audit/audit/follow"
@@ -17,6 +18,9 @@ var systemClientBlocked = &Rule{
 		network := p.Ways.Network()
 		reported := map[saying]bool{}
 		for _, r := range network.SystemRequests() {
+			if r.Source.System == dataplane.Istiod { // see MA1032
+				continue
+			}
 			// Many manifests have scrape annotations that nothing reads.
 			if r.Target != "" && r.Object.Kind != "PodMonitor" && r.Object.Kind != "ServiceMonitor" && r.Source.Namespace == "" {
 				continue
@@ -37,12 +41,7 @@ var systemClientBlocked = &Rule{
 			} else if r.Source.System == dataplane.Flagger {
 				f.Message = fmt.Sprintf("Flagger cannot reach %s:%d", r.Host, r.Port)
 			}
-			if causes := explain.Causes(p.Ways, &e); len(causes) > 0 {
-				f.Cause = sentence(causes[0].Text)
-				if !causes[0].Object.IsZero() {
-					f.Cause = refText(causes[0].Object) + " blocks the request. " + f.Cause
-				}
-			}
+			f.Cause = p.describeBlocker(&e)
 			// The webhooks of one configuration usually share their Service.
 			if key := (saying{object: f.Object, message: f.Message, cause: f.Cause}); !reported[key] {
 				reported[key] = true
@@ -50,4 +49,20 @@ var systemClientBlocked = &Rule{
 			}
 		}
 	},
+}
+
+// describeBlocker describes the policy that blocks a request, or otherwise its first cause. It returns "" if there is none.
+func (p *Pass) describeBlocker(e *follow.End) string {
+	causes := explain.Causes(p.Ways, e)
+	isPolicy := func(c result.Cause) bool {
+		return c.Object.Kind == "PeerAuthentication" || c.Object.Kind == "AuthorizationPolicy" || c.Object.Kind == "NetworkPolicy"
+	}
+	causes = causes[max(slices.IndexFunc(causes, isPolicy), 0):]
+	switch {
+	case len(causes) == 0:
+		return ""
+	case causes[0].Object.IsZero():
+		return sentence(causes[0].Text)
+	}
+	return refText(causes[0].Object) + " blocks the request. " + sentence(causes[0].Text)
 }

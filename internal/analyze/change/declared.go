@@ -25,13 +25,14 @@ func (a *Analysis) findUnreachable(ctx context.Context, before, after *dependenc
 		return nil, err
 	}
 	dependencies, err := declared.Dependencies(ctx, a.networks[reach.Head], before, after)
-	return slices.DeleteFunc(slices.Concat(routes, dependencies), func(f *declared.Failure) bool { return !a.selects(f) }), err
+	fetches := declared.KeyFetches(a.networks[reach.Base], a.networks[reach.Head])
+	return slices.DeleteFunc(slices.Concat(routes, dependencies, fetches), func(f *declared.Failure) bool { return !a.selects(f) }), err
 }
 
 // selects reports whether the selected proxies include a failure's client, or a workload in the namespace of its route.
 func (a *Analysis) selects(f *declared.Failure) bool {
 	for workload := range a.selected {
-		if f.Kind != result.NewDependency && workload[0] == f.Object.Namespace {
+		if (f.Kind != result.NewDependency || f.Client == nil) && workload[0] == f.Object.Namespace {
 			return true
 		}
 	}
@@ -51,6 +52,8 @@ func (a *Analysis) addUnreachable(d *result.Diff, failures []*declared.Failure) 
 		c, client := a.describeUnreachable(f), result.ExternalClients
 		if f.Client != nil {
 			client = reach.WorkloadName(f.Client)
+		} else if f.Request.Source.System == dataplane.Istiod {
+			client = c.From.Name
 		}
 		lost := slices.IndexFunc(d.Calls, func(known result.CallChange) bool {
 			return isLostAs(&c, &known) && (f.Kind != result.NewDependency || slices.Contains(members[known.ClientGroup].Clients, client))
@@ -100,6 +103,8 @@ func (a *Analysis) describeUnreachable(f *declared.Failure) result.CallChange {
 		c.IdleCallers = 1
 	case f.Client != nil:
 		c.Callers = max(a.diff().PodsByClient[reach.WorkloadName(f.Client)], 1)
+	case f.Request.Source.System == dataplane.Istiod:
+		c.From.Name = string(dataplane.Istiod)
 	case f.Request.Source.External:
 		c.From.Kind = result.Router
 	}

@@ -117,6 +117,9 @@ func describeOutcome(s *reach.Summary) result.Outcome {
 	if r.Callout != nil && o.Failed() {
 		outcome.Text += " for the " + r.Callout.String() + ", so " + r.Callout.Consequence()
 	}
+	if r.Source.System == dataplane.Istiod && o.Failed() {
+		outcome.Text += ", so istiod cannot fetch the JWKS; without cached keys, requests with a JWT get 401"
+	}
 	if o.Reason == dataplane.EndpointsNotInInput {
 		outcome.Text = deliveryText(r, o, outcome.AnsweredBy) + "; success " + outcome.Text
 	}

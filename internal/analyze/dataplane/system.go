@@ -23,10 +23,13 @@ const (
 	APIServer  SystemClient = "kube-apiserver"
 	Prometheus SystemClient = "prometheus"
 	Flagger    SystemClient = "flagger"
+	Istiod     SystemClient = "istiod"
 )
 
 // Known reports whether c is one of the system clients.
-func (c SystemClient) Known() bool { return c == APIServer || c == Prometheus || c == Flagger }
+func (c SystemClient) Known() bool {
+	return c == APIServer || c == Prometheus || c == Flagger || c == Istiod
+}
 
 // SystemRequest is a request that a resource makes a system client send.
 type SystemRequest struct {
@@ -40,7 +43,7 @@ type SystemRequest struct {
 // podDomain ends the host NAME.NAMESPACE.pod, which stands for the pod addresses of a workload.
 const podDomain = ".pod"
 
-// SystemRequests returns the requests of the local cluster's API server, Flagger and Prometheus.
+// SystemRequests returns the requests of the local cluster's API server, Flagger and Prometheus, and the KeyFetches.
 func (n *Network) SystemRequests() (list []SystemRequest) {
 	if len(n.Mesh.Views) == 0 {
 		return nil
@@ -80,11 +83,14 @@ func (n *Network) SystemRequests() (list []SystemRequest) {
 	if scraper.Namespace == "" && n.prometheusMayBeAmbient() { // its identity is unknown
 		list = slices.DeleteFunc(list, func(r SystemRequest) bool { return r.Target != "" })
 	}
-	return list
+	return append(list, n.KeyFetches()...)
 }
 
 // SystemSource returns the source of a system client's requests. That is its pod if the input has one.
 func (n *Network) SystemSource(client SystemClient) (source Source) {
+	if client == Istiod && len(n.Mesh.Views) > 0 {
+		return n.istiodSource(n.Mesh.Views[0])
+	}
 	if runs := systemPods[client]; runs != nil {
 		if i := slices.IndexFunc(n.firstReplicas(), runs); i >= 0 {
 			source = n.firstReplicas()[i].Source()
@@ -238,6 +244,13 @@ func (n *Network) lookupWorkload(host string) (Answer, bool) {
 // admitsSystemClient evaluates NetworkPolicies for a system client without a pod. Its place in the network is unknown,
 // so only a connection that is denied from every plausible place counts as denied.
 func (n *Network) admitsSystemClient(client SystemClient, c netpol.Connection) netpol.Decision {
+	if client == Istiod { // its namespace is known
+		c.From = n.istiod(n.pods().anonymous.view)
+		if d := n.policies().Evaluate(c); d.Verdict == netpol.Denied {
+			return d
+		}
+		return netpol.Decision{Verdict: netpol.Allowed}
+	}
 	c.From = netpol.Peer{}
 	d := n.policies().Evaluate(c)
 	c.From = netpol.AssumedPod("kube-system", "konnectivity-agent", nil) // relays for the API server of many managed clusters

@@ -24,7 +24,7 @@ func (x *Index) systemRecords() []Record {
 	network := dataplane.New(x.mesh)
 	list := x.ingressRecords(network)
 	for _, r := range network.SystemRequests() {
-		if r.Target == "" && r.Field != "" {
+		if r.Target == "" && r.Field != "" && r.Source.System != dataplane.Istiod { // envoyNeeds records the JWKS hosts
 			list = append(list, Record{
 				Client: systemClient(network, r.Source), Host: r.Host, Scheme: string(r.Scheme), Port: r.Port, Path: r.Path,
 				Kind: Webhook, Source: r.Object, relation: "webhook of",

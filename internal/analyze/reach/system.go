@@ -7,12 +7,12 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 )
 
-// compareSystemClients traces the requests of the API server and Prometheus. Resources specify them completely,
+// compareSystemClients traces the requests of the API server, istiod and Prometheus. Resources specify them completely,
 // so there is nothing to search. A request is compared only if both meshes specify it, although its port can differ.
 func (c *Comparison) compareSystemClients(ctx context.Context, visit func(*Difference)) error {
-	type origin struct{ kind, namespace, name, target string }
+	type origin struct{ kind, namespace, name, target, cluster string }
 	originOf := func(r *dataplane.SystemRequest) origin {
-		return origin{r.Object.Kind, r.Object.Namespace, r.Object.Name, r.Target}
+		return origin{r.Object.Kind, r.Object.Namespace, r.Object.Name, r.Target, r.Source.Cluster}
 	}
 	earlier := map[origin][]*dataplane.SystemRequest{}
 	requests := c.Networks[Base].SystemRequests()
@@ -22,13 +22,17 @@ func (c *Comparison) compareSystemClients(ctx context.Context, visit func(*Diffe
 	if len(earlier) == 0 {
 		return nil
 	}
-	clients := map[dataplane.SystemClient]*Client{}
+	clients := map[dataplane.Source]*Client{}
 	for _, head := range c.Networks[Head].SystemRequests() {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
 		candidates := earlier[originOf(&head)]
-		i := slices.IndexFunc(candidates, func(r *dataplane.SystemRequest) bool { return r.Host == head.Host && r.Port == head.Port })
+		sameServer := func(r *dataplane.SystemRequest) bool { return r.Host == head.Host && r.Port == head.Port }
+		i := slices.IndexFunc(candidates, func(r *dataplane.SystemRequest) bool { return sameServer(r) && r.Path == head.Path })
+		if i < 0 {
+			i = slices.IndexFunc(candidates, sameServer)
+		}
 		if i < 0 {
 			i = slices.IndexFunc(candidates, func(r *dataplane.SystemRequest) bool { return r.Field == head.Field })
 		}
@@ -46,14 +50,14 @@ func (c *Comparison) compareSystemClients(ctx context.Context, visit func(*Diffe
 		if CompareShares(summaries[Base].Failed(), summaries[Head].Failed()) == 0 {
 			continue
 		}
-		name, request := head.Source.System, head.Request
-		if clients[name] == nil {
-			clients[name] = c.addClient(&Client{Kind: System, Sources: [2]dataplane.Source{candidates[i].Source, head.Source}, Replicas: 1})
+		request := head.Request
+		if clients[head.Source] == nil {
+			clients[head.Source] = c.addClient(&Client{Kind: System, Sources: [2]dataplane.Source{candidates[i].Source, head.Source}, Replicas: 1})
 		}
 		request.Source = candidates[i].Source
 		visit(&Difference{
 			Destination: &Destination{Request: request},
-			Request:     request, Client: clients[name], Clients: SetOf(clients[name].ID),
+			Request:     request, Client: clients[head.Source], Clients: SetOf(clients[head.Source].ID),
 			Before: summaries[Base], After: summaries[Head],
 		})
 	}
