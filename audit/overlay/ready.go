@@ -6,10 +6,12 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/mesh-audit/mesh-audit/audit/complete"
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
@@ -48,6 +50,12 @@ func isShared[T any](a, b []T) bool { return len(a) == len(b) && (len(a) == 0 ||
 func unreadyPods(base, head *snapshot.Snapshot) map[snapshot.Key][]string {
 	l, pods := &laying{base: base}, map[snapshot.Key][]string{}
 	var pending []snapshot.Key
+	add := func(pod *snapshot.Pod) {
+		pods[pod.Key()] = pod.IPs
+		if lacksAddress(pod) {
+			pending = append(pending, pod.Key())
+		}
+	}
 	for i := range base.Pods {
 		pod := &base.Pods[i]
 		if pod.Ready && !pod.Terminating || !l.willServe(pod) {
@@ -56,9 +64,11 @@ func unreadyPods(base, head *snapshot.Snapshot) map[snapshot.Key][]string {
 		if other := snapshot.Find(head.Pods, pod.Key()); other != nil && other.Ready != pod.Ready && !other.Assumed {
 			continue // its readiness is the change
 		}
-		pods[pod.Key()] = pod.IPs
-		if lacksAddress(pod) {
-			pending = append(pending, pod.Key())
+		add(pod)
+	}
+	if len(pods) > 0 && !isShared(base.Pods, head.Pods) {
+		for _, pod := range unreadyReplacements(l, &laying{base: head}) {
+			add(pod)
 		}
 	}
 	// Synthesized pods are numbered from the start of this network, so its end is rarely in use.
@@ -75,6 +85,27 @@ func unreadyPods(base, head *snapshot.Snapshot) map[snapshot.Key][]string {
 			address = address.Prev()
 		}
 		pods[key], used[address.String()] = []string{address.String()}, true
+	}
+	return pods
+}
+
+// unreadyReplacements returns the new unready pods of the workloads that already had only unready ones. Their outage is not new.
+func unreadyReplacements(before, after *laying) (pods []*snapshot.Pod) {
+	wasReady := map[snapshot.Key]bool{} // has every workload with pods
+	for i := range before.base.Pods {
+		pod := &before.base.Pods[i]
+		workload, _ := before.workloadOf(pod)
+		wasReady[workload] = wasReady[workload] || pod.Ready
+	}
+	for i := range after.base.Pods {
+		pod := &after.base.Pods[i]
+		if pod.Ready || !after.willServe(pod) || snapshot.Find(before.base.Pods, pod.Key()) != nil {
+			continue
+		}
+		workload, _ := after.workloadOf(pod)
+		if ready, hadPods := wasReady[workload]; hadPods && !ready && workload.Name != "" {
+			pods = append(pods, pod)
+		}
 	}
 	return pods
 }
@@ -106,19 +137,26 @@ func withReadyPods(s *snapshot.Snapshot, addresses map[snapshot.Key][]string, cl
 	out := *s
 	out.Pods, out.Slices = slices.Clone(s.Pods), slices.Clone(s.Slices)
 	l := newLaying(&out, &load.Result{}, nil)
+	enrollment := sync.OnceValue(func() *complete.Enrollment {
+		return complete.NewEnrollment(newLaying(s, &load.Result{}, nil).input(), s.Overrides)
+	})
 	for key, ips := range addresses {
 		pod := snapshot.Find(out.Pods, key)
 		if pod == nil || pod.Assumed {
 			continue
 		}
 		assumed := cmp.Or(pod.Annotations[snapshot.AssumedAnnotation], snapshot.AssumedReadiness)
-		if lacksAddress(pod) {
+		starts := lacksAddress(pod)
+		if starts {
 			assumed = "status"
 			pod.IPs = ips
 			l.movePod(pod)
 		}
 		pod.Ready, pod.Terminating, pod.Phase = true, false, string(corev1.PodRunning)
 		pod.Annotations = labels.Merge(pod.Annotations, labels.Set{snapshot.AssumedAnnotation: assumed})
+		if starts && pod.Proxy == nil { // the CNI plugin enrolls a pod only when it sets up its network
+			markCaptured(pod, enrollment())
+		}
 	}
 	isAffected := func(e snapshot.SliceEndpoint) bool {
 		return addresses[snapshot.Key{Kind: e.TargetKind, Namespace: e.TargetNamespace, Name: e.TargetName}] != nil

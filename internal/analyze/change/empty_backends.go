@@ -45,6 +45,7 @@ func (a *Analysis) tryWithEndpoints(ctx context.Context) error {
 	empty := emptyServices{}
 	idle := a.idleBackends(empty)
 	repaired := a.repairedServices(empty)
+	known := maps.Clone(empty)
 	if len(empty) > 0 && a.routesAvoid(maps.Keys(empty)) {
 		clear(empty)
 	}
@@ -83,7 +84,7 @@ func (a *Analysis) tryWithEndpoints(ctx context.Context) error {
 	if err == nil && checksReadiness {
 		a.dependsOnReadiness, err = a.differsOnceReady(ctx, &trial, skippedHosts, findings, gaps)
 		hidesFailure := slices.ContainsFunc(findings, func(f *finding) bool { return movesToEmptyService(f, empty) })
-		a.dependsOnReadiness = a.dependsOnReadiness || hidesFailure
+		a.dependsOnReadiness = a.dependsOnReadiness || hidesFailure || trial.canRepairMore(known)
 	}
 	if len(empty) > 0 {
 		a.addHiddenFailures(trial.comparison, findings, empty)
