@@ -59,9 +59,9 @@ func ambientRow(plan *migration.Plan) (cells []string, note string) {
 			counts = append(counts, textui.Count(n, stateTexts[state], strings.Replace(stateTexts[state], "needs", "need", 1)))
 		}
 	}
-	note = "Namespaces (see --ambient): " + strings.Join(counts, ", ") + "."
+	note = "Namespaces (--ambient): " + strings.Join(counts, ", ") + "."
 	if plan.Memory.Nodes == 0 && plan.Memory.PerNode > 0 {
-		note += " ztunnel adds " + textui.Memory(plan.Memory.PerNode) + " per node."
+		note += " ztunnel: +" + textui.Memory(plan.Memory.PerNode) + " per node."
 	}
 	return []string{"Ambient mode", "-", savedText(plan.Memory.Saved), "-", "not simulated"}, note
 }

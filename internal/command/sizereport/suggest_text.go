@@ -191,7 +191,7 @@ func (r *suggestPage) gatewayFilterRisk(ranked []suggest.Change) []string {
 	if !isRanked || i < r.shownNotes() {
 		return nil
 	}
-	return []string{"Risk of the gateway cluster filter: " + r.Notes[i].Risk}
+	return []string{"With the gateway cluster filter, requests can briefly get 503 if routes change."}
 }
 
 func (r *suggestPage) printProposals(p *textui.Printer) {
