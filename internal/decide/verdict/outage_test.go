@@ -30,6 +30,8 @@ func TestMissingEndpointsHideNoFailure(t *testing.T) {
 	pending := strings.Replace(pod, "Running, podIP: 192.0.2.7", "Pending", 1)
 	pendingAmbient := strings.Replace(shop, "istio-injection: enabled", meshtest.Ambient, 1) + meshtest.Workload{Name: "shop/web"}.String() +
 		regexp.MustCompile(`, \{name: istio-proxy.*?\}|, security.istio.io/tlsMode: istio`).ReplaceAllString(pending, "")
+	stuck := mistyped(used) + pending
+	replacement := strings.Replace(pod, "name: cart,", "name: cart-2,", 1)
 	canary := shop + meshtest.UnreadyPod("shop/canary", "192.0.2.8") +
 		meshtest.Object("Service", "shop/canary", "selector: {app: canary}", "ports: [{name: http, port: 80}]")
 	toCanary := meshtest.Object("VirtualService", "shop/cart", "hosts: [cart]", "http: [{route: [{destination: {host: canary}}]}]")
@@ -45,9 +47,9 @@ func TestMissingEndpointsHideNoFailure(t *testing.T) {
 		"Sidecar drops a needed broken Service":  {base: mistyped(used), head: mistyped(used) + sidecar("./*"), want: "failed"},
 		"Sidecar keeps a needed broken Service":  {base: mistyped(used), head: mistyped(used) + sidecar("shop/*"), want: "passed"},
 		"Sidecar drops an unused broken Service": {base: mistyped(unused), head: mistyped(unused) + sidecar("./*"), want: "passed"},
-		"broken Service of a Pending pod":        {base: mistyped(used) + pending, head: mistyped(used) + pending + sidecar("./*"), want: "failed"},
+		"broken Service of a Pending pod":        {base: stuck, head: stuck + sidecar("./*"), want: "failed"},
 		"denial of a Pending ambient pod":        {base: pendingAmbient, head: pendingAmbient + denyAll, want: "failed"},
-		"unready pod replaces another":           {base: shop + pod, head: shop + strings.Replace(pod, "name: cart,", "name: b,", 1), want: "passed"},
+		"unready pod replaces another":           {base: shop + pod, head: shop + replacement, want: "passed"},
 		"denial of an evicted pod":               {base: evicted, head: evicted + denyAll, want: "failed"},
 		"harmless rule for an evicted pod":       {base: evicted, head: evicted + harmless, want: "passed"},
 		"terminating pod gets no replacement":    {base: terminating, head: strings.Replace(terminating, cart, stopped, 1), want: "failed"},
