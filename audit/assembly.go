@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
 	"github.com/mesh-audit/mesh-audit/internal/predict/cost"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
@@ -77,7 +78,7 @@ func (a *assembly) add(view *mesh.View, p *xds.Projection, number func(result.Re
 			s.Scope.Uses = a.uses(s)
 		}
 		a.out.Scopes, a.excluded[s.ID] = append(a.out.Scopes, s.Scope), s.ListenerExclusions()
-		if a.costs != nil {
+		if a.costs != nil && slices.ContainsFunc(s.Groups, func(g *xds.GroupResult) bool { return g.Proxies > 0 }) {
 			a.costs.AddScope(view, s)
 		}
 	}
@@ -123,7 +124,7 @@ func (a *assembly) finish(m *mesh.Mesh) {
 	markIdleProxies(out)
 	describeMesh(&out.Mesh, m)
 	if a.costs != nil {
-		out.Costs = a.costs.Costs(out, m)
+		out.Costs = a.costs.Costs(unseen.WithoutSidecars(out), m)
 	}
 }
 

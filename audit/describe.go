@@ -6,6 +6,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
 // Describe returns the mesh summary that reports include. It does not compute any proxy configuration.
@@ -23,7 +24,9 @@ func describeMesh(info *result.MeshInfo, m *mesh.Mesh) {
 			info.Clusters = append(info.Clusters, c.Name)
 		}
 		for i := range c.Snapshot.Namespaces {
-			namespaces[c.Snapshot.Namespaces[i].Name] = true
+			if ns := &c.Snapshot.Namespaces[i]; !ns.Placeholder() {
+				namespaces[ns.Name] = true
+			}
 		}
 	}
 	info.Namespaces = len(namespaces)
@@ -31,7 +34,9 @@ func describeMesh(info *result.MeshInfo, m *mesh.Mesh) {
 	hosts := map[string]bool{}
 	for _, view := range m.Views {
 		for _, s := range view.Services {
-			hosts[s.Host] = true
+			if !unseen.IsAnyService(s.Host, "") {
+				hosts[s.Host] = true
+			}
 		}
 		proxies := slices.DeleteFunc(slices.Concat(view.Proxies, view.Ztunnels), func(p *mesh.Proxy) bool { return p.Pod.Idle })
 		info.Proxies += len(proxies)

@@ -17,7 +17,7 @@ func (c *Computation) HostCost(host string) *result.HostCost {
 	a, out := c.Audit, &result.HostCost{}
 	var services []int // several namespaces can define a host
 	for i := range a.Services {
-		if a.Services[i].Host == host && !a.Services[i].Ref.IsZero() {
+		if a.Services[i].Host == host && !a.Services[i].Ref.IsZero() && a.Services[i].Proxies > 0 {
 			services = append(services, i)
 		}
 	}
@@ -64,6 +64,25 @@ func (c *Computation) HostCost(host string) *result.HostCost {
 		out.PushBytes += diff.EndpointPush(a, &s)
 	}
 	return out
+}
+
+// AddHostCosts sets a report's Cost to the result of HostCost, and sets the sizes for its assumed sidecars.
+func (c *Computation) AddHostCosts(h *result.HostReport) {
+	h.Cost = c.HostCost(h.Host)
+	for i := range h.Assumed {
+		group := &h.Assumed[i]
+		namespace, name, _ := strings.Cut(group.Proxies[0], "/")
+		p := c.Audit.Find(namespace, name)
+		if p == nil || !group.Knows {
+			continue
+		}
+		resources := c.Audit.Resolve(c.Audit.GroupByID(p.Group))
+		for _, xdsType := range result.CommonTypes {
+			for _, r := range *resources.Of(xdsType) {
+				group.Bytes += divide(xdsType, p.Kind, r)[account{host: h.Host}]
+			}
+		}
+	}
 }
 
 func onlyHTTP(svc *mesh.Service) bool {

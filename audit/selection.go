@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
 // Selection says which proxies to answer for; the zero Selection: all. The
@@ -105,6 +106,7 @@ func proxyOf(p *mesh.Proxy) result.Proxy {
 	return result.Proxy{
 		Namespace: p.Namespace, Name: p.Name, Kind: p.Kind.String(), Workload: p.Workload,
 		Revision: p.View.Revision, Version: p.Version.String(), Assumed: p.Pod.Assumed, Idle: p.Pod.Idle, Cluster: p.ClusterName(),
+		AssumedFor: unseen.For(p.Pod),
 	}
 }
 

@@ -84,7 +84,7 @@ func joinTypeAndName(cmd *cobra.Command, args []string) []string {
 
 func isTypeAndName(kind, name string) bool {
 	_, group, _ := strings.Cut(kind, ".") // otherwise, it is NAME.NAMESPACE
-	return workloadType(kind) != "" && slices.Contains([]string{"", "apps", "batch"}, strings.TrimPrefix(group, "v1.")) &&
+	return workloadType(kind) != "" && slices.Contains([]string{"", "apps", "batch", "networking.istio.io"}, strings.TrimPrefix(group, "v1.")) &&
 		!strings.ContainsAny(name, "/|")
 }
 

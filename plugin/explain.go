@@ -17,6 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
@@ -210,6 +211,7 @@ func (o *explainOptions) run(ctx context.Context, g *global, arguments []string)
 		return err
 	}
 	o.input.Idle = input.IdleWithTemplate
+	o.input.AssumeWorkloads = true
 	in, err := o.input.mesh(ctx, g)
 	if err != nil {
 		return err
@@ -222,6 +224,10 @@ func (o *explainOptions) run(ctx context.Context, g *global, arguments []string)
 		}
 		m = audit.Open(snap)
 		g.notef("note: %s is assumed to be down, so its endpoints are removed.", place)
+	}
+	if o.host != "" && o.output != "json" && o.output != "yaml" {
+		in.Snapshot = m.Snapshot
+		return hostQuestion{hosts: []string{o.host}, table: g.scopeTableOptions(&o.input, o.all, in.Snapshot)}.answer(g, in)
 	}
 	if o.host != "" {
 		for _, gap := range gate.Blocking(in.Snapshot.AllGaps()) {
@@ -242,7 +248,9 @@ func (o *explainOptions) run(ctx context.Context, g *global, arguments []string)
 		from = meshMembers
 	}
 	p, err := o.selection.one(g, m, from, in.Diagnostics)
-	if p.Idle {
+	if p.AssumedFor != "" {
+		g.notef("note: %s is %s.", o.selection.asked, unseen.Sidecars([]string{p.AssumedFor}, 1))
+	} else if p.Idle {
 		g.notef("note: simulating the next run of %s.", o.selection.asked)
 	}
 	if err != nil && o.selection.isSystemClient() && args == 2 && o.resource == "" && o.configDump == "" {
@@ -345,12 +353,13 @@ func findHost(g *global, m *audit.Mesh, host string) (*result.HostReport, error)
 	return nil, usageError("%s", text)
 }
 
+// runHost prints the JSON or YAML form of the host report, which has no sizes.
 func (o *explainOptions) runHost(g *global, m *audit.Mesh, outcome result.GateResult) error {
 	h, err := findHost(g, m, o.host)
 	if err != nil {
 		return err
 	}
-	if err := o.print(g, h, func() error { return report.Host(g.streams.Out, h, o.all, g.width()) }); err != nil {
+	if err := o.print(g, h, nil); err != nil {
 		return err
 	}
 	return exitFor(outcome)

@@ -37,7 +37,12 @@ proxy in these ways:
   deploy/cart-v1  A specific type: deploy, sts, ds, rs, job, cronjob, pod or svc
   deploy cart-v1  The same, as two arguments
 
-On a cluster, a name is looked up in the namespace of the kubeconfig context first.`
+On a cluster, a name is looked up in the namespace of the kubeconfig context first.
+
+To see which proxies receive a host, and why, specify the host or its ServiceEntry, as in
+api.example.com, serviceentry/NAME or NAMESPACE/NAME. If a proxy has the same name, use --host.
+
+The manifests do not need workloads. For a namespace without any, scope shows an assumed sidecar.`
 
 const scopeExample = `  # Show every proxy in a directory of manifests
   kubectl mesh-audit scope -f manifests/ -R
@@ -108,7 +113,7 @@ type scopeOptions struct {
 func newScopeCommand(g *global) *cobra.Command {
 	f := &scopeFlags{}
 	cmd := &cobra.Command{
-		Use:               "scope [PROXY]",
+		Use:               "scope [PROXY | HOST]",
 		SuggestFor:        []string{"show", "get", "list", "proxies", "proxy-config", "pc"},
 		Short:             "Show each proxy's configuration and its size",
 		Long:              scopeLong,
@@ -230,6 +235,7 @@ func (o *scopeOptions) run(ctx context.Context, g *global) error {
 	if o.host != "" && !o.selection.narrowed() {
 		o.input.Idle = input.IdleAll
 	}
+	o.input.AssumeWorkloads = o.output != "name" && o.server.target == ""
 	o.input.loaded = func(read *load.Result) { o.customResources = append(o.customResources, read.CustomResources...) }
 	seen, err := o.traffic.read(g)
 	if err != nil {
@@ -242,6 +248,11 @@ func (o *scopeOptions) run(ctx context.Context, g *global) error {
 	}
 	if o.output == "envoy" {
 		return o.dump(g, in)
+	}
+	if o.host != "" && !o.selection.narrowed() {
+		question := hostQuestion{hosts: []string{o.host}, selected: o.selection.Selection, output: o.output, seen: o.seen}
+		question.table = o.tableOptions(g, in.Snapshot)
+		return question.answer(g, in)
 	}
 	return o.report(g, in)
 }
@@ -291,7 +302,7 @@ func (o *scopeOptions) report(g *global, in *input.Mesh) error {
 	computed, err := o.predict(g, in)
 	if err == nil && o.selection.narrowed() && (len(computed.Audit.Proxies) == 0 || len(in.Snapshot.Remotes) > 0) {
 		if err := o.selection.resolve(in); err != nil {
-			return err
+			return o.reportNamedHosts(g, in, err)
 		}
 		computed, err = o.predict(g, in)
 	}

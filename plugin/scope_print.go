@@ -9,24 +9,31 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/command/sizereport"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
-func (o *scopeOptions) print(g *global, computed *audit.Computation, snap *snapshot.Snapshot) error {
-	out, a := g.streams.Out, computed.Audit
-	table := g.textOptions(o.all)
-	table.Wide, table.InputFlags = o.output == "wide", inputArguments(o.input.flags)
+func (o *scopeOptions) tableOptions(g *global, snap *snapshot.Snapshot) report.ScopeOptions {
+	table := g.scopeTableOptions(&o.input, o.all, snap)
+	table.Wide = o.output == "wide"
+	return table
+}
+
+func (g *global) scopeTableOptions(in *inputFlags, all bool, snap *snapshot.Snapshot) report.ScopeOptions {
+	table := g.textOptions(all)
+	table.InputFlags = inputArguments(in.flags)
 	if g.sources.ReadsStdin() {
 		table.InputStep = sizereport.SaveInput
 	}
 	table.Announced = g.context != "" || livecluster.IsSourceOf(snap)
 	table.FullTables = table.FullTables && os.Getenv("COLUMNS") == ""
-	if o.host != "" && !o.selection.narrowed() {
-		return o.printHost(g, computed, table)
-	}
+	return table
+}
+
+func (o *scopeOptions) print(g *global, computed *audit.Computation, snap *snapshot.Snapshot) error {
+	out, a := g.streams.Out, computed.Audit
+	table := o.tableOptions(g, snap)
 	data := report.DataOptions{Resources: o.resources, Details: o.details}
 	if o.output == "json" || o.output == "yaml" {
 		nameLocalCluster(a, o.resources || o.details)
@@ -87,24 +94,6 @@ func printPodNames(out io.Writer, proxies []result.Proxy) error {
 		}
 	}
 	return nil
-}
-
-func (o *scopeOptions) printHost(g *global, computed *audit.Computation, table report.ScopeOptions) error {
-	h, err := findHost(g, computed.Mesh(), o.host)
-	if err != nil {
-		return err
-	}
-	h.Cost = computed.HostCost(h.Host)
-	h.Need = dependency.New(computed.Mesh(), o.seen).HostNeed(h)
-	write, isData := map[string]func(io.Writer, any) error{"json": report.DocumentJSON, "yaml": report.DocumentYAML}[o.output]
-	if isData || h.Cost == nil {
-		sayUnread(g, computed.Audit)
-	}
-	if isData {
-		result.RenameCluster("", computed.Mesh().LocalName(), h)
-		return write(g.streams.Out, h)
-	}
-	return report.ScopeOfHost(g.streams.Out, computed.Audit, h, table)
 }
 
 // fullHost expands NAME.NAMESPACE, and returns any other host unchanged.

@@ -2,7 +2,6 @@ package report
 
 import (
 	"cmp"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/report/costtext"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
 const (
@@ -115,6 +115,10 @@ func printOmitted(w *textui.Printer, n int) {
 
 // ScopeByResource ranks resources by the configuration that they cause. It requires an audit with costs.
 func ScopeByResource(out io.Writer, a *result.Audit, o ScopeOptions) error {
+	if hasOnlyAssumed(a) {
+		return Scope(out, a, o)
+	}
+	a = unseen.WithoutSidecars(a)
 	w, c := textui.New(out, o.Width, o.Color), cmp.Or(a.Costs, &result.Costs{})
 	printHeadline(w, a, o)
 	shown := min(len(c.Resources), limit(o.All, listRows))
@@ -131,6 +135,10 @@ func ScopeByResource(out io.Writer, a *result.Audit, o ScopeOptions) error {
 
 // ScopeByNamespace writes the configuration that each namespace receives and causes. It requires an audit with costs.
 func ScopeByNamespace(out io.Writer, a *result.Audit, o ScopeOptions) error {
+	if hasOnlyAssumed(a) {
+		return Scope(out, a, o)
+	}
+	a = unseen.WithoutSidecars(a)
 	w, list, total := textui.New(out, o.Width, o.Color), cmp.Or(a.Costs, &result.Costs{}).Namespaces, a.Mesh.Totals.Bytes
 	printHeadline(w, a, o)
 	sized := func(bytes int64) string { return bytesText(bytes) + " (" + costtext.Share(bytes, total) + ")" }
@@ -153,48 +161,6 @@ func finishScope(w *textui.Printer, a *result.Audit, o ScopeOptions) error {
 	printIncomplete(w, a.Diagnostics, nil, o.All)
 	printGaps(w, a.Gaps, o.All)
 	return w.Err()
-}
-
-// ScopeOfHost writes which of the audit's proxies receive a host, and at what cost. Without a cost, it is like Host.
-func ScopeOfHost(out io.Writer, a *result.Audit, h *result.HostReport, o ScopeOptions) error {
-	if h.Cost == nil {
-		return Host(out, h, o.All, o.Width)
-	}
-	w, c := textui.New(out, o.Width, o.Color), h.Cost
-	rows, proxies, byKind := [][]string{{"NAMESPACE", "PROXIES", "TOTAL", "REASON"}}, 0, map[string]int{}
-	for i, r := range c.Receivers {
-		byKind[cmp.Or(r.Sidecar.Kind, r.Kind)] += r.Proxies
-		if proxies += r.Proxies; i < limit(o.All, listRows) {
-			rows = append(rows, []string{r.Namespace, withCommas(r.Proxies), bytesText(r.Total), r.Reason})
-		}
-	}
-	var kinds []string
-	for _, k := range [][3]string{
-		{result.Sidecar, "has no Sidecar", "have no Sidecar"}, {"Sidecar", "has a Sidecar", "have a Sidecar"},
-		{result.Router, "is a gateway", "are gateways"}, {result.Waypoint, "is a waypoint", "are waypoints"},
-		{result.Ztunnel, "is a ztunnel", "are ztunnels"},
-	} {
-		if n := byKind[k[0]]; n > 0 {
-			kinds = append(kinds, count(n, k[1], k[2]))
-		}
-	}
-	w.Paragraph(fmt.Sprintf("%s is sent to %s of %s, %s in total. %s.", h.Host, withCommas(proxies),
-		count(a.RunningProxies(), "proxy", "proxies"), bytesText(c.Total), strings.Join(kinds, "; ")))
-	if c.DNSProxies > 0 {
-		w.Paragraph(count(c.DNSProxies, "proxy polls", "proxies poll") + " DNS for this host, even without traffic to it.")
-	} else if push := "When one of its endpoints changes, istiod pushes " + bytesText(c.PushBytes) + "."; c.Headless {
-		w.Paragraph(push + " The Service is headless, so the push also includes the configuration of other services.")
-	} else if c.PushBytes > 0 {
-		w.Paragraph(push)
-	}
-	printNeed(w, h.Need, o.All)
-	w.Text("Defined by " + listText(mapped(h.Objects, refText), limit(o.All, resourceRows)))
-	w.Blank()
-	printWrapped(w, rows, o.Width)
-	printOmitted(w, len(c.Receivers)+1-len(rows))
-	w.Blank()
-	printAdvice(w, a, o)
-	return finishScope(w, a, o)
 }
 
 func printAdvice(w *textui.Printer, a *result.Audit, o ScopeOptions) {

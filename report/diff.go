@@ -8,6 +8,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
@@ -197,7 +198,7 @@ func (w *diffWriter) changes() {
 	if len(blocks) == 0 && w.view.Summary.Istiod.Delta() == 0 {
 		return
 	}
-	p := w.Section(sizeHeading(w.view.Summary))
+	p := w.Section(w.view.sizeHeading())
 	if w.view.endangersRequests() {
 		p.Text(proxyCounts(w.view.Diff).sentences())
 	}
@@ -205,6 +206,7 @@ func (w *diffWriter) changes() {
 		ofKind := slices.DeleteFunc(slices.Clone(blocks), func(b *block) bool { return b.kind != kind })
 		printFirst(p, ofKind, w.o.All, diffBlocks, func(b *block) { w.block(p, b) })
 	}
+	w.assumedSizes(p)
 }
 
 func sizeHeading(s result.DiffSummary) string {
@@ -231,8 +233,8 @@ func (w *diffWriter) block(p *textui.Printer, b *block) {
 	if !w.o.All && b.exceeds(diffLines) {
 		printChange(p, b.kind, b.summary())
 	} else {
-		for c := range b.all {
-			printChange(p, b.kind, w.view.withoutInventedAddresses(describe(c)))
+		for _, line := range b.lines() {
+			printChange(p, b.kind, w.view.withoutInventedAddresses(line))
 		}
 	}
 	notes := []textui.Note{{Label: "impact", Text: w.view.who(b.audience, limit(w.o.All, diffWorkloads))}}
@@ -272,7 +274,8 @@ func (w *diffWriter) order() {
 }
 
 func (v *diffView) hazardText(h result.Hazard) string {
-	return fmt.Sprintf("%s before you %s. Otherwise, %s", upperFirst(stepText(v.inputs[h.First])), stepText(v.inputs[h.Then]), h.Text)
+	return fmt.Sprintf("%s before you %s. Otherwise, %s", upperFirst(stepText(v.inputs[h.First])), stepText(v.inputs[h.Then]),
+		unseen.Reword(h.Text))
 }
 
 func (v *diffView) stepTexts() []string {
@@ -309,7 +312,7 @@ func (w *diffWriter) push() {
 	printFirst(p, push.Inputs, w.o.All, diffInputs, func(in result.InputPush) {
 		p.Text(fmt.Sprintf("%s: %s (%s)", inputText(w.view.inputs[in.Input]), pushText(in.Bytes, in.Any), in.Text))
 	})
-	later := slices.DeleteFunc(slices.Clone(push.Later), func(l result.LaterPush) bool { return l.Head == 0 })
+	later := slices.DeleteFunc(slices.Clone(push.Later), func(l result.LaterPush) bool { return l.Head == 0 || unseen.IsAnyService(l.Service, "") })
 	printFirst(p, later, w.o.All, diffInputs, func(l result.LaterPush) {
 		p.Text(fmt.Sprintf("After the change, istiod pushes each endpoint update of service %s to %s (previously %d).",
 			l.Service, count(l.Head, "proxy", "proxies"), l.Base))
@@ -337,7 +340,10 @@ func (w *diffWriter) silent() {
 	} else if w.view.Summary.Added+w.view.Summary.Removed > 0 {
 		title = "Changes that leave proxy configuration the same (apart from added or removed proxies)"
 	}
-	w.inputs(title, w.view.silent())
+	isUnapplied := func(in *result.Input) bool { return in.NoProxy && w.view.Filter == "" }
+	w.inputs(title, slices.DeleteFunc(w.view.silent(), isUnapplied))
+	w.inputs("Changes that apply to no proxy in the input",
+		slices.DeleteFunc(w.view.silent(), func(in *result.Input) bool { return !isUnapplied(in) }))
 	w.restarts()
 }
 

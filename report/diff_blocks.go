@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
@@ -22,8 +23,8 @@ type block struct {
 	folded   *result.FoldedChanges // of one of the changes; can be nil
 }
 
-// all yields the changes in order. Folded ones come from the catalog, which is enough to describe them.
-func (b *block) all(yield func(*result.Change) bool) {
+// expanded yields the changes in order. Folded ones come from the catalog, which is enough to describe them.
+func (b *block) expanded(yield func(*result.Change) bool) {
 	rest := slices.DeleteFunc(slices.Clone(b.changes), func(c *result.Change) bool { return c.Folded != nil })
 	for position := 0; b.folded != nil && position < len(b.folded.Catalog); position++ {
 		if !b.folded.Has(position) {
@@ -124,6 +125,7 @@ func (v *diffView) blocks() []*block {
 		b.changes = append(b.changes, c)
 		b.folded = cmp.Or(b.folded, c.Folded)
 	}
+	out = slices.DeleteFunc(out, func(b *block) bool { return !b.exceeds(0) })
 	slices.SortStableFunc(out, func(x, y *block) int {
 		return cmp.Or(cmp.Compare(slices.Index(result.ChangeKinds, x.kind), slices.Index(result.ChangeKinds, y.kind)),
 			cmp.Compare(y.audience.Proxies, x.audience.Proxies))
@@ -136,30 +138,34 @@ func (v *diffView) blocks() []*block {
 
 // telling is a change with the groups of all changes that read the same.
 type telling struct {
-	change *result.Change
-	groups []string
+	change  *result.Change
+	groups  []string
+	subject string // shared by the changes that have their groups in common; see withoutAddress
 }
 
 // tellings joins changes that read the same though they are not: the names of a
 // virtual host, say, that proxies of another namespace have.
 func (v *diffView) tellings() []*telling {
-	index, audiences, groups := map[string]*telling{}, map[*telling][]string{}, map[string][]string{}
+	index, audiences, groups := map[string]*telling{}, map[string][]string{}, map[string][]string{}
 	var out []*telling
 	for i := range v.Changes {
 		c := &v.Changes[i]
 		key := strings.Join(append([]string{string(c.Kind), describe(c)}, c.Inputs...), "\x00")
 		t := index[key]
 		if t == nil {
-			t = &telling{change: c}
+			t = &telling{change: c, subject: key}
+			if general := withoutAddress(c); general != "" {
+				t.subject = strings.Join(append([]string{string(c.Kind), general}, c.Inputs...), "\x00")
+			}
 			index[key] = t
 			out = append(out, t)
 		}
-		audiences[t] = append(audiences[t], c.Audience)
+		audiences[t.subject] = append(audiences[t.subject], c.Audience)
 	}
 	for _, t := range out {
-		key := strings.Join(audiences[t], ",") // many changes have the same audiences
+		key := strings.Join(audiences[t.subject], ",") // many changes have the same audiences
 		if groups[key] == nil {
-			for _, id := range audiences[t] {
+			for _, id := range audiences[t.subject] {
 				t.groups = append(t.groups, v.audiences[id].Groups...)
 			}
 			slices.Sort(t.groups)
@@ -186,9 +192,14 @@ func (v *diffView) who(a *result.Audience, most int) string {
 		proxies int
 	}
 	var list []workload
+	var assumed []string
 	idleWorkloads := 0
 	for _, id := range a.Groups {
 		g := v.groups[id]
+		if g.AssumedFor != "" {
+			assumed = append(assumed, g.AssumedFor)
+			continue
+		}
 		if g.Idle {
 			idleWorkloads++
 		}
@@ -208,7 +219,13 @@ func (v *diffView) who(a *result.Audience, most int) string {
 	if rest := len(list) - len(names); rest > 0 {
 		text += fmt.Sprintf(" and %s", count(rest, "more workload", "more workloads"))
 	}
-	return text + ")"
+	switch {
+	case len(assumed) == 0:
+		return text + ")"
+	case len(list) == 0:
+		return unseen.Sidecars(assumed, most)
+	}
+	return text + "), and " + unseen.Sidecars(assumed, most)
 }
 
 // countWithIdle counts pods or proxies, and separately the workloads that are only simulated.
@@ -288,6 +305,7 @@ func (v *diffView) oneSidedTexts(list []result.OneSided, most int) []string {
 		plain  bool
 		idle   bool
 	}
+	list = mergeReplicas(list)
 	index := map[key]int{}
 	var alike [][]*result.OneSided
 	for i := range list {

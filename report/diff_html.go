@@ -128,7 +128,7 @@ func (v *diffView) acceptedSection() htmlreport.Section {
 
 // costText summarizes the sizes, which matter less than the requests.
 func (v *diffView) costText() string {
-	texts := []string{sizeHeading(v.Summary) + "."}
+	texts := []string{v.sizeHeading() + "."}
 	if v.Push.Proxies > 0 {
 		texts = append(texts, "Push cost: "+pushText(v.Push.Bytes, v.Push.Proxies)+".")
 	}

@@ -166,10 +166,13 @@ func (m *markdown) changes() {
 	for _, b := range m.view.blocks() {
 		entries = append(entries, m.block(b))
 	}
-	if len(entries) == 0 && m.view.Summary.Istiod.Delta() != 0 {
-		m.add("\n" + plain(sizeHeading(m.view.Summary)) + "\n")
+	for _, line := range m.view.assumedSizes(diffWorkloads) {
+		entries = append(entries, "- "+plain(line)+"\n")
 	}
-	m.unfold(sizeHeading(m.view.Summary), entries)
+	if len(entries) == 0 && m.view.Summary.Istiod.Delta() != 0 {
+		m.add("\n" + plain(m.view.sizeHeading()) + "\n")
+	}
+	m.unfold(m.view.sizeHeading(), entries)
 }
 
 // show adds a section of which the first entries are not folded.
@@ -196,8 +199,8 @@ func (m *markdown) block(b *block) string {
 		fmt.Fprintf(&s, "  - %s\n", plain(b.summary()))
 		return s.String()
 	}
-	for c := range b.all {
-		fmt.Fprintf(&s, "  - %s\n", code(describe(c)))
+	for _, line := range b.lines() {
+		fmt.Fprintf(&s, "  - %s\n", code(line))
 	}
 	return s.String()
 }

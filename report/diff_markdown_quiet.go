@@ -106,7 +106,7 @@ var inventedAddress = regexp.MustCompile(`\b(10\.(24[4-7]|97)|241\.\d+)\.\d+\.\d
 // withoutInventedAddresses hides the addresses of synthesized pods and Services, which mean nothing in the reader's cluster.
 // It keeps subnets, and the addresses that the change itself writes.
 func (v *diffView) withoutInventedAddresses(text string) string {
-	if v.Base.Mesh.Assumed+v.Head.Mesh.Assumed == 0 {
+	if v.Base.Mesh.Assumed+v.Head.Mesh.Assumed+v.Summary.AssumedSidecars == 0 {
 		return text
 	}
 	return inventedAddress.ReplaceAllStringFunc(text, func(address string) string {

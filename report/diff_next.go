@@ -33,6 +33,8 @@ func (v *diffView) nextStep() nextStep {
 	switch {
 	case v.Result == result.GateIncomplete && (foundNoProxies(v.Diff) || len(unreadOf(nil, failedDownloads(v.Gaps))) > 0):
 		return nextStep{text: v.incompleteAction()} // these cannot be accepted
+	case v.Result == result.GateIncomplete && v.lacksOnlyWorkloads():
+		return nextStep{text: v.incompleteAction()}
 	case v.Result == result.GateIncomplete:
 		return orAccept(v.incompleteAction(), "If you have checked that the change is safe")
 	case v.Result != result.GateFailed:

@@ -91,7 +91,7 @@ func unreadAction(side string) string {
 func (v *diffView) reasonText(reasons []unreadThing, isFirst bool) string {
 	problem := cmp.Or(reasons[0].summary, incompleteText)
 	switch {
-	case v.Result == result.GateFailed && reasons[0].source.File != "":
+	case v.Result == result.GateFailed && reasons[0].source.File != "" && !v.failsOnlyIfAssumed():
 		problem = "the analysis of " + reasons[0].source.File + " is incomplete"
 	case !isFirst && reasons[0].source.File != "": // a file name cannot be capitalized
 		problem = "in " + problem

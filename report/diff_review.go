@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -295,7 +296,7 @@ func (v *diffView) concerns() (gaps, others []result.Gap) {
 		changed[[3]string{ref.Kind, ref.Namespace, ref.Name}] = !ref.IsZero()
 	}
 	for _, g := range nonBlocking(v.Gaps) {
-		aboutAnalysis := g.Object.IsZero() && !g.All && len(g.Proxies) == 0
+		aboutAnalysis := g.Object.IsZero() && !g.All && len(g.Proxies) == 0 || g.Code == effect.UnrecognizedIstiodCode
 		isListed := g.Kind != result.Assumed || g.Counted
 		if isListed && (g.Side != "" || aboutAnalysis || changed[[3]string{g.Object.Kind, g.Object.Namespace, g.Object.Name}]) {
 			gaps = append(gaps, g)

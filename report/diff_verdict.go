@@ -78,7 +78,7 @@ func verdictOf(view *diffView) *diffVerdict {
 	case len(e.failures)+len(e.unreachable)+len(e.unknowns) > 0 || slices.Contains(matchedConditions(d), "lost"):
 	case len(e.accepted) > 0:
 		v.state("no other failures")
-	case d.Summary.Changed+d.Summary.IdleChanged+d.Summary.ToAmbient+len(d.Calls) == 0:
+	case d.Summary.Changed+d.Summary.IdleChanged+d.Summary.AssumedChanged+d.Summary.ToAmbient+len(d.Calls) == 0:
 	case v.label == "":
 		v.style, v.label = textui.Success, "No new failures."
 	default:
@@ -267,7 +267,7 @@ func proxyCounts(d *result.Diff) (counts statements) {
 	switch proxies := count(s.Proxies, "proxy", "proxies"); {
 	case d.Unchanged:
 		counts.state("no difference")
-	case compared(s)+s.IdleChanged+s.IdleAdded+s.IdleRemoved+len(d.Calls) == 0 && effect.HasProxies(d):
+	case compared(s)+s.IdleChanged+s.IdleAdded+s.IdleRemoved+len(d.Calls) == 0 && effect.HasRealProxies(d):
 		counts.state("no difference for idle workloads")
 	case compared(s) == 0, s.Proxies == 0 && s.ToAmbient > 0:
 	case s.Proxies == 0:
@@ -279,13 +279,16 @@ func proxyCounts(d *result.Diff) (counts statements) {
 		counts.state(fmt.Sprintf("%s of %s %s", withCommas(s.Changed), proxies, verb(s.Changed, "changes", "change")))
 	case s.Unknown > 0:
 		counts.state("no known difference for " + proxies)
-	case len(d.Calls) > 0 || s.IdleChanged > 0 || s.WithoutProxy > 0 || changesSourceRanges(d) || memoryChangeText(s.Memory) != "":
+	case len(d.Calls) > 0 || s.IdleChanged+s.AssumedChanged+s.WithoutProxy > 0 || changesSourceRanges(d) || memoryChangeText(s.Memory) != "":
 		counts.state("the configuration of " + proxies + " is unchanged")
 	default:
 		counts.state("no difference for " + proxies)
 	}
 	if s.IdleChanged > 0 {
 		counts.state(count(s.IdleChanged, "idle workload changes", "idle workloads change"))
+	}
+	if s.AssumedChanged > 0 || s.AssumedSidecars > 0 && !effect.HasRealProxies(d) {
+		counts.state(assumedCount(s))
 	}
 	if s.Added > 0 {
 		counts.state(count(s.Added, "proxy", "proxies") + " added")

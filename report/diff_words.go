@@ -8,24 +8,29 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
 // summary tells of all changes of a block in one line, with the fields that differ if
 // they are the same everywhere.
 func (b *block) summary() string {
-	text := b.sums() + " for " + b.subjects(diffSubjects)
+	text := b.sums() + " for " + unseen.Reword(b.subjects(diffSubjects))
 	alike := contentText(b.changes[0].Content)
 	if slices.ContainsFunc(b.changes, func(c *result.Change) bool { return contentText(c.Content) != alike }) {
 		return text
 	}
-	return text + alike
+	return text + unseen.Reword(alike)
 }
 
 // subjects names what the block's changes are of: services, else resources.
 func (b *block) subjects(most int) string {
-	var names []string
+	var names, assumed []string
 	resources := 0 // changes are sorted by service, so the names of resources come first
 	for c := range b.all {
+		if unseen.IsAnyService(c.Service, "") {
+			assumed = append(assumed, c.Service)
+			continue
+		}
 		name := cmp.Or(c.Service, c.Resource)
 		if c.Type == "rds" && c.Service == "" && c.Part != nil {
 			name = *c.Part
@@ -41,6 +46,7 @@ func (b *block) subjects(most int) string {
 			resources = len(names)
 		}
 	}
+	names = append(names, assumed...)
 	text := strings.Join(names[:min(most, len(names))], ", ")
 	if rest := len(names) - most; rest > 0 {
 		text += fmt.Sprintf(" and %d more", rest)
@@ -73,6 +79,8 @@ var nouns = map[string]string{
 
 func noun(c *result.Change) string {
 	switch {
+	case unseen.IsAnyService(c.Service, ""):
+		return "assumed Service"
 	case c.Type == "lds" && c.Part != nil:
 		return "filter chain"
 	case c.Type == "rds" && c.Part != nil:
@@ -87,6 +95,13 @@ func plural(one string) string { return one + "s" }
 
 // describe tells of one change in one line.
 func describe(c *result.Change) string {
+	if unseen.IsAnyService(c.Service, "") {
+		return "configuration for " + unseen.Reword(c.Service)
+	}
+	return unseen.Reword(describeResource(c))
+}
+
+func describeResource(c *result.Change) string {
 	text := noun(c) + " "
 	switch {
 	case c.Type == "nds":

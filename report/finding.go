@@ -58,7 +58,9 @@ func impactText(f *result.Finding) string {
 		workloads += ", ..."
 	}
 	text := count(f.Proxies, "proxy", "proxies") + " (" + workloads + ")"
-	if f.Proxies == 0 {
+	if f.Assumed {
+		text = workloads + " (assumed)"
+	} else if f.Proxies == 0 {
 		text = workloads + " (no running pods)"
 	}
 	if f.Symptom == "" {

@@ -177,8 +177,8 @@ func (v *diffView) changesSection() htmlreport.Section {
 			table.Add(kind, htmlreport.Text(b.summary()), htmlreport.Int(b.audience.Proxies), cause)
 			continue
 		}
-		for c := range b.all {
-			table.Add(kind, htmlreport.Text(describe(c)), htmlreport.Int(b.audience.Proxies), cause)
+		for _, line := range b.lines() {
+			table.Add(kind, htmlreport.Text(line), htmlreport.Int(b.audience.Proxies), cause)
 		}
 	}
 	texts := []string{v.costText()}

@@ -33,8 +33,8 @@ func Proxy(out io.Writer, a *result.Audit, p *result.Proxy, o ProxyOptions) erro
 	all := a.Resolve(g)
 	s := a.ScopeByID(g.Scope)
 	because := newBecause(a, s)
-	w.Text(fmt.Sprintf("%s/%s: %s of %s, revision %s, proxy version %s", p.Namespace, p.QualifiedName(), p.Kind,
-		cmp.Or(p.Workload, "no workload"), p.Revision, p.Version))
+	w.Text(fmt.Sprintf("%s/%s: %s, revision %s, proxy version %s", p.Namespace, p.QualifiedName(),
+		proxyRole(p), p.Revision, p.Version))
 	scope := scopeLabel(p.Kind, s) + sourceText(s.By.Source)
 	if p.Kind == result.Sidecar || p.Kind == result.Router {
 		scope += because.common()

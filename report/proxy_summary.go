@@ -26,7 +26,9 @@ func printProxySummary(w *textui.Printer, b *because, g *result.Group, all *resu
 	}
 	w.Blank()
 	w.AnnotatedTable(rows)
-	printLargest(w, o.Summary, g.Bytes.Total, o.Width)
+	if g.Proxies > 0 { // an assumed sidecar adds to no total
+		printLargest(w, o.Summary, g.Bytes.Total, o.Width)
+	}
 	printImports(w, b, o.Width)
 	w.Blank()
 	w.Text("To list each xDS resource and why it is sent, use --type TYPE, --host HOST or --all. To rank all resources, use --by resource.")

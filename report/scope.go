@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/report/costtext"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
 // How many rows the default tables show: header, groups, services and gaps
@@ -52,17 +53,22 @@ func (o ScopeOptions) tableWidth() int {
 // Scope summarizes a mesh: its totals, the largest resources, what each workload receives, and the next command.
 func Scope(out io.Writer, a *result.Audit, o ScopeOptions) error {
 	w := textui.New(out, o.Width, o.Color)
+	withAssumed := a
+	a = unseen.WithoutSidecars(a)
 	printHeadline(w, a, o)
 	if len(a.Proxies) > 0 {
 		printCauses(w, a, o)
 	}
 	w.Blank()
-	groups(w, a, o)
+	if !hasOnlyAssumed(withAssumed) {
+		groups(w, a, o)
+	}
 	printAmbientSizes(w, a)
 	if a.Mesh.Totals.MemoryBytes > 0 {
 		w.Text(MemoryCaveat(&a.Mesh))
 		printUnpricedFilters(w, a)
 	}
+	printAssumed(w, withAssumed, o)
 	w.Blank()
 	if o.All || o.Wide || len(a.Proxies) == 0 {
 		header(w, a)
@@ -74,6 +80,8 @@ func Scope(out io.Writer, a *result.Audit, o ScopeOptions) error {
 	if len(a.Proxies) > 0 {
 		w.Text("For details, name a workload, or use --host HOST, --by resource or --all.")
 		printAdvice(w, a, o)
+	} else if hasOnlyAssumed(withAssumed) {
+		w.Text("For details, name a sidecar, a host or a ServiceEntry.")
 	}
 	if o.All || len(a.Idle) > 0 || !costtext.ScopingHelps(a.Proxies) {
 		printCommand(w, "To check the mesh for problems, run:", "lint", o)

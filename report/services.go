@@ -7,14 +7,20 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
 // Fanout writes the table of services: who receives each and what it weighs.
 func Fanout(out io.Writer, a *result.Audit, o ScopeOptions) error {
+	if hasOnlyAssumed(a) {
+		return Scope(out, a, o)
+	}
+	a = unseen.WithoutSidecars(a)
 	w := textui.New(out, o.Width, o.Color)
 	printHeadline(w, a, o)
 	w.Blank()
 	services(w, a, limit(o.All, fanoutRows), o.tableWidth())
+	w.Paragraph(hostAndResourceSizes)
 	return finishScope(w, a, o)
 }
 

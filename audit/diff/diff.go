@@ -25,6 +25,8 @@ type Options struct {
 // Compare tells what is different in head. Both audits need their resources
 // with details.
 func Compare(base, head *result.Audit, o Options) *result.Diff {
+	base = withoutAnyService(base)
+	head = withoutAnyService(head)
 	c := &comparer{
 		base: newSide(base), head: newSide(head),
 		scopes: map[scopePair][]*found{}, index: map[changeKey]int{}, complete: map[scopePair][]int{},
@@ -58,6 +60,8 @@ func Compare(base, head *result.Audit, o Options) *result.Diff {
 	}
 	c.fold()
 	c.finish()
+	c.markUnapplied()
+	c.noteAssumedSidecars()
 	c.classifySkipped()
 	c.reportDownloads()
 	return c.out
@@ -276,6 +280,7 @@ func (c *comparer) finish() {
 			ID: ids[p.index], Kind: p.head.Kind, Namespace: p.head.Namespace, Workload: p.head.Workload, Proxies: p.names,
 			BaseScope: c.base.scopes[p.base.Scope].Text, HeadScope: c.head.scopes[p.head.Scope].Text,
 			BaseBytes: p.base.Bytes, HeadBytes: p.head.Bytes, Was: p.was, Cluster: p.head.Cluster, Idle: p.running() == 0,
+			AssumedFor: p.assumedFor,
 		})
 	}
 	out.Summary.Memory = compareMemory(c.base.Audit, c.head.Audit)

@@ -15,7 +15,8 @@ type pair struct {
 	names      []string // of head
 	was        string   // name of one of base
 	changed    bool
-	idle       int // number of names that are idle pods
+	idle       int    // number of names that are idle pods
+	assumedFor string // see result.Proxy; an assumed sidecar has a pair of its own
 }
 
 func (p *pair) running() int { return len(p.names) - p.idle }
@@ -33,7 +34,7 @@ type workloadKey struct {
 // names. It returns pairs of groups by where the head has them, and the proxies
 // that only base or only head has.
 func match(base, head *result.Audit) (pairs []pair, gone, come []*result.Proxy) {
-	m := matcher{index: map[[2]*result.Group]int{}, baseGroups: groupsByID(base), headGroups: groupsByID(head)}
+	m := matcher{index: map[pairKey]int{}, baseGroups: groupsByID(base), headGroups: groupsByID(head)}
 	byName := map[proxyName]*result.Proxy{}
 	for i := range base.Proxies {
 		byName[nameOf(base, &base.Proxies[i])] = &base.Proxies[i]
@@ -79,19 +80,24 @@ func match(base, head *result.Audit) (pairs []pair, gone, come []*result.Proxy) 
 	return m.pairs, gone, come
 }
 
+type pairKey struct {
+	base, head *result.Group
+	assumedFor string
+}
+
 type matcher struct {
-	index                  map[[2]*result.Group]int
+	index                  map[pairKey]int
 	pairs                  []pair
 	baseGroups, headGroups map[string]*result.Group
 }
 
 func (m *matcher) add(base, head *result.Proxy) {
-	key := [2]*result.Group{m.baseGroups[base.Group], m.headGroups[head.Group]}
+	key := pairKey{m.baseGroups[base.Group], m.headGroups[head.Group], head.AssumedFor}
 	i, ok := m.index[key]
 	if !ok {
 		i = len(m.pairs)
 		m.index[key] = i
-		m.pairs = append(m.pairs, pair{base: key[0], head: key[1], was: base.Name})
+		m.pairs = append(m.pairs, pair{base: key.base, head: key.head, was: base.Name, assumedFor: key.assumedFor})
 	}
 	m.pairs[i].names = append(m.pairs[i].names, head.Name)
 	if head.Idle {

@@ -5,6 +5,13 @@ import "github.com/mesh-audit/mesh-audit/audit/result"
 // count adds a pair's proxies to the summary.
 func (c *comparer) count(p *pair) {
 	s := &c.out.Summary
+	if p.assumedFor != "" {
+		s.AssumedSidecars++
+		if p.changed {
+			s.AssumedChanged++
+		}
+		return
+	}
 	s.Idle += p.idle
 	if p.changed {
 		s.Changed += p.running()

@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
 // Host says which proxies know a host, and which do not, in groups with the reason. The
@@ -30,24 +31,22 @@ func Host(m *mesh.Mesh, host string) *result.HostReport {
 			}
 		}
 		for _, p := range slices.Concat(view.Proxies, view.Ztunnels) {
-			if p.Pod.Idle {
+			if p.Pod.Idle && !unseen.IsSidecar(p.Pod) {
 				continue
 			}
-			out.Proxies++
 			key, sidecar := a.of(p)
-			if key.knows {
-				out.Known++
-			}
+			key.isAssumed = p.Pod.Idle
 			g := groups[key]
 			if g == nil {
 				g = &group{HostGroup: result.HostGroup{Knows: key.knows, Because: a.because(p, key), Rule: key.rule}, sidecars: map[result.Ref]bool{}, workloads: map[string]bool{}}
+				g.isAssumed = key.isAssumed
 				groups[key] = g
 				order = append(order, g)
 			}
 			if !sidecar.IsZero() {
 				g.sidecars[sidecar] = true
 			}
-			g.Proxies, g.workloads[nameOf(p)] = append(g.Proxies, p.Namespace+"/"+p.QualifiedName()), true
+			g.Proxies, g.workloads[cmp.Or(unseen.For(p.Pod), nameOf(p))] = append(g.Proxies, p.Namespace+"/"+p.QualifiedName()), true
 		}
 	}
 	if out.Host == "" {
@@ -56,6 +55,14 @@ func Host(m *mesh.Mesh, host string) *result.HostReport {
 	for _, g := range order {
 		slices.Sort(g.Proxies)
 		g.Workloads, g.Sidecars = slices.Sorted(maps.Keys(g.workloads)), len(g.sidecars)
+		if g.isAssumed {
+			out.Assumed = append(out.Assumed, g.HostGroup)
+			continue
+		}
+		out.Proxies += len(g.Proxies)
+		if g.Knows {
+			out.Known += len(g.Proxies)
+		}
 		out.Groups = append(out.Groups, g.HostGroup)
 	}
 	slices.SortStableFunc(out.Groups, func(a, b result.HostGroup) int {
@@ -71,6 +78,7 @@ type group struct {
 	result.HostGroup
 	sidecars  map[result.Ref]bool
 	workloads map[string]bool
+	isAssumed bool
 }
 
 // groupKey is by what proxies know a host or not.
@@ -83,6 +91,8 @@ type groupKey struct {
 	rule     result.Ref // the DestinationRule
 	route    result.Ref // the VirtualService, where there is no service
 	field    string     // of it: the host
+
+	isAssumed bool
 }
 
 // audience asks the scopes of one view for a host.

@@ -34,6 +34,9 @@ type Options struct {
 	// AssumeGateways adds a placeholder for each Gateway that routes refer to and that another repository might define,
 	// so that requests can be traced through it. A comparison of manifests always does this.
 	AssumeGateways bool
+	// AssumeWorkloads adds an idle pod with a sidecar to each namespace whose workloads the manifests lack; see result.Proxy.AssumedFor.
+	// A comparison of manifests always does this.
+	AssumeWorkloads bool
 	// Idle selects the workloads without running pods that are simulated as clients.
 	Idle IdleClients
 	// Live reads the cluster.
@@ -65,6 +68,7 @@ type Mesh struct {
 	tree        fs.FS               // the files' revision or work tree; nil: the disk, or no files
 	inject      complete.Injection  // assumed for the manifests of a single mesh
 	images      map[string][]string
+	origin      *origin // nil for a cluster, a snapshot or a report
 }
 
 // Misuse is an error of what was asked for, not of what was read.
@@ -96,6 +100,7 @@ func (o *Options) Read(ctx context.Context) (*Mesh, error) {
 	m, err := read(ctx)
 	if err == nil {
 		o.Idle.simulate(m, m.inject)
+		o.assumeSidecars(m)
 	}
 	return m, err
 }
@@ -113,7 +118,7 @@ func (o *Options) readLocal(ctx context.Context) (*Mesh, error) {
 		snap.Overrides = overrides
 		return &Mesh{Snapshot: snap}, nil
 	}
-	read, inject, err := o.completed(ctx, overrides)
+	read, inject, from, err := o.completed(ctx, overrides)
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +129,7 @@ func (o *Options) readLocal(ctx context.Context) (*Mesh, error) {
 	}
 	snap := read.Snapshot()
 	snap.Overrides = overrides
-	return &Mesh{Snapshot: snap, Diagnostics: read.Diagnostics, Templates: read.Templates(), inject: inject}, nil
+	return &Mesh{Snapshot: snap, Diagnostics: read.Diagnostics, Templates: read.Templates(), inject: inject, origin: from}, nil
 }
 
 // onSnapshot is a saved snapshot with the files that were read too laid on it.
@@ -147,26 +152,27 @@ func (o *Options) Objects(ctx context.Context) (*load.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	read, _, err := o.completed(ctx, overrides)
+	read, _, _, err := o.completed(ctx, overrides)
 	return read, err
 }
 
-func (o *Options) completed(ctx context.Context, overrides snapshot.Overrides) (*load.Result, complete.Injection, error) {
+func (o *Options) completed(ctx context.Context, overrides snapshot.Overrides) (*load.Result, complete.Injection, *origin, error) {
 	read, err := o.manifests(ctx)
 	if err != nil || read.Saved != nil {
-		return read, complete.Injection{}, err
+		return read, complete.Injection{}, nil, err
 	}
 	inject, err := o.injection([]*reading{{files: read}})
 	if err != nil {
-		return nil, inject, err
+		return nil, inject, nil, err
 	}
+	from := o.originOf(read)
 	whole, err := o.wholeMesh(ctx, read, overrides)
 	if err != nil {
-		return nil, inject, err
+		return nil, inject, nil, err
 	}
 	placeholder.Add(whole)
 	complete.Apply(read, complete.Options{Overrides: overrides, Inject: inject, ControlPlane: o.primaryFor(read, 0)})
-	return read, inject, nil
+	return read, inject, from, nil
 }
 
 // manifests reads the files. That there is nothing in them for istiod is an error.

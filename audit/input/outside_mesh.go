@@ -9,9 +9,11 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/injection"
 )
 
 var dnsLabel = regexp.MustCompile(`[a-z0-9-]+`)
@@ -38,6 +40,23 @@ func outsideMesh(files, allVersions []*load.Result) []string {
 		return nil
 	}
 	return slices.DeleteFunc(names, func(name string) bool { return named[name] || !declared[name] })
+}
+
+// gainingInjection returns the namespaces that have a manifest in files without injection labels, and that another version labels.
+func gainingInjection(unlabeled, allVersions []*load.Result) []string {
+	namespaces := func(files []*load.Result, matches func(labels map[string]string) bool) sets.Set[string] {
+		names := sets.New[string]()
+		for _, read := range files {
+			for _, o := range read.Objects {
+				if namespace, ok := o.Obj.(*corev1.Namespace); ok && matches(namespace.Labels) {
+					names.Insert(namespace.Name)
+				}
+			}
+		}
+		return names
+	}
+	declared := namespaces(unlabeled, func(map[string]string) bool { return true })
+	return sets.List(declared.Intersection(namespaces(allVersions, injection.Requested)))
 }
 
 // namesInMeshResources returns the namespaces of the Istio and Gateway API resources, and every DNS label in their specs.

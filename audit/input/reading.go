@@ -34,6 +34,7 @@ type reading struct {
 	submodules []string      // of tree
 	missing    []string      // names of -f and -k that stand for nothing there
 	completed  bool
+	origin     *origin // set before manifests are completed
 }
 
 func (r *reading) manifests() bool { return r.files != nil && r.files.Saved == nil }
@@ -378,6 +379,7 @@ func (c *comparison) mesh(ctx context.Context, r *reading, overrides snapshot.Ov
 		return out, nil
 	default:
 		if !r.completed {
+			r.origin = c.originOf(r.files)
 			if err := c.assumeInSide(ctx, r, overrides); err != nil {
 				return nil, err
 			}
@@ -388,6 +390,7 @@ func (c *comparison) mesh(ctx context.Context, r *reading, overrides snapshot.Ov
 			complete.Apply(r.files, options)
 		}
 		out.Snapshot, out.Diagnostics, out.Templates = r.files.Snapshot(), r.files.Diagnostics, r.files.Templates()
+		out.origin = r.origin
 	}
 	out.Snapshot.Overrides = overrides
 	return out, nil

@@ -167,6 +167,7 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 				c.Idle.simulatePair(base, head, idle.Options{Cluster: remote.Name})
 			}
 			c.Idle.simulate(head, c.inject)
+			c.assumeWorkloads(base, head)
 		}
 	}()
 	if err := c.overrides(); err != nil {
@@ -247,7 +248,7 @@ func (c *comparison) changed(ctx context.Context) (base, head *Mesh, err error) 
 	checkOverlay(c.baseRead.releasesIn(files), files, overrides, base.Snapshot)
 	head = &Mesh{
 		Label: base.Label + " with " + c.changeLabel(), Diagnostics: slices.Concat(base.Diagnostics, files.Diagnostics),
-		Templates: slices.Concat(base.Templates, files.Templates()),
+		Templates: slices.Concat(base.Templates, files.Templates()), origin: base.origin.with(files),
 		Snapshot: overlay.Apply(base.Snapshot, files,
 			overlay.Options{Overrides: overrides, Inject: c.inject, Assigned: c.assigned, Delete: gone}),
 	}
@@ -306,6 +307,8 @@ func (c *comparison) whole(ctx context.Context) (base, head *Mesh, err error) {
 	c.keepClusterIPs(a)
 	c.keepClusterIPs(b)
 	if a.manifests() && b.manifests() {
+		a.origin = c.originOf(a.files)
+		b.origin = c.originOf(b.files)
 		if err := c.assumeInPair(ctx); err != nil {
 			return nil, nil, err
 		}
@@ -397,5 +400,6 @@ func (c *comparison) lay(on *Mesh, files *reading, o overlay.Options) *Mesh {
 		Templates:   slices.Concat(on.Templates, files.files.Templates()),
 		Snapshot:    overlay.Apply(on.Snapshot, files.files, o),
 		tree:        files.tree,
+		origin:      on.origin.with(files.files),
 	}
 }

@@ -179,6 +179,7 @@ func (p *Pass) told() (findings, accepted []*finding) {
 			continue
 		}
 		f.Severity = cmp.Or(p.severities[f.Rule], f.Severity)
+		f.weighAssumedSidecars()
 		for g := range f.touched {
 			f.Proxies += g.Proxies
 		}

@@ -31,7 +31,7 @@ func untracedRejections(added []*finding, changes []result.CallChange) (n int) {
 		return 0
 	}
 	for _, f := range added {
-		if f.Rule == envoyRejectsConfig.ID {
+		if f.Rule == envoyRejectsConfig.ID && !f.Assumed {
 			n++
 		}
 	}

@@ -13,6 +13,19 @@ import (
 // isPlaceholder reports whether an object only represents a resource that is missing from the input.
 func (p *Pass) isPlaceholder(ref result.Ref) bool { return p.metaOf(ref).Placeholder() }
 
+// weighAssumedSidecars marks a finding that affects only assumed sidecars, and keeps it from being an error.
+func (f *finding) weighAssumedSidecars() {
+	for g := range f.touched {
+		if g.Proxies > 0 || g.Workload != "" { // every other idle pod has an owner
+			return
+		}
+	}
+	f.Assumed = len(f.touched) > 0
+	if f.Assumed && f.Severity == result.SeverityError {
+		f.Severity = result.SeverityWarning
+	}
+}
+
 // isUnproven records a policy as unchecked if its apparent fault rests on a placeholder.
 func (p *Pass) isUnproven(policy result.Ref, d dataplane.Doubt) bool {
 	if d.Placeholder {

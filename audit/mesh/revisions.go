@@ -6,6 +6,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 )
 
@@ -57,8 +58,15 @@ func viewsOf(snap *snapshot.Snapshot, gaps *gaps) []*View {
 		if view.VersionAssumed && livecluster.ProxyVersion(snap) != "" {
 			version += " (the version of the newest proxy)"
 		}
-		gaps.add(result.Gap{Kind: result.Assumed, All: true, Counted: external, Text: reason + ", so Istio " +
-			version + " with " + settings + " is assumed"})
+		gap := result.Gap{Kind: result.Assumed, All: true, Counted: external}
+		gap.Text = reason + ", so Istio " + version + " with " + settings + " is assumed"
+		if w := unrecognizedIstiod(snap); w != nil && !external {
+			gap.Object = w.Ref()
+			gap.Counted = true
+			gap.Code = effect.UnrecognizedIstiodCode
+			gap.Text += ". If this Deployment is istiod, give it the label app=istiod, so that its settings are read"
+		}
+		gaps.add(gap)
 	}
 	views := make([]*View, 0, len(byRevision))
 	for _, view := range byRevision {
@@ -67,6 +75,19 @@ func viewsOf(snap *snapshot.Snapshot, gaps *gaps) []*View {
 	sort.Slice(views, func(i, j int) bool { return views[i].Revision < views[j].Revision })
 	setTags(snap, views)
 	return views
+}
+
+// unrecognizedIstiod returns a Deployment with istiod's usual name or labels, such as an excerpt or a patch. It can be nil.
+func unrecognizedIstiod(snap *snapshot.Snapshot) *snapshot.Workload {
+	for i := range snap.Workloads {
+		w := &snap.Workloads[i]
+		hasName := w.Name == "istiod" || w.Name == "istio-pilot" || strings.HasPrefix(w.Name, "istiod-")
+		hasLabel := w.PodLabels["istio"] == "pilot" || w.PodLabels["istio"] == "istiod" || w.PodLabels["app.kubernetes.io/name"] == "istiod"
+		if w.Kind == "Deployment" && (hasName || hasLabel) {
+			return w
+		}
+	}
+	return nil
 }
 
 // LeadsToIstiod reports a service of the view's own istiod.

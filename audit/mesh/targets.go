@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
 // targetIndex finds what leads to a workload.
@@ -35,6 +36,9 @@ type entryTarget struct {
 func (v *View) serviceTargets(snap *snapshot.Snapshot) {
 	index := v.targetIndex(snap)
 	for _, p := range v.Proxies {
+		if unseen.IsSidecar(p.Pod) { // it is only a client
+			continue
+		}
 		targets := append(v.kubernetesTargets(p, index), v.entryTargets(p)...)
 		slices.SortStableFunc(targets, func(a, b ServiceTarget) int {
 			return cmp.Or(cmp.Compare(a.Service.Created, b.Service.Created), strings.Compare(a.Service.Host, b.Service.Host))

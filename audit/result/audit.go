@@ -122,6 +122,8 @@ type Proxy struct {
 	Assumed   bool   `json:"assumed,omitempty"` // true if the pod was synthesized
 	// True if the pod only simulates the requests of a workload without running pods. Counts and totals omit it.
 	Idle bool `json:"idle,omitempty"`
+	// Set for an idle sidecar that represents workloads missing from the input, such as those of "namespace billing".
+	AssumedFor string `json:"assumedFor,omitempty"`
 	// The cluster ID, if the mesh has several clusters.
 	Cluster string `json:"cluster,omitempty"`
 	// Older saved reports omit it.

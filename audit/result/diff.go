@@ -91,6 +91,10 @@ type DiffSummary struct {
 	IdleAdded int `json:"idleAdded,omitempty"`
 	// Number of workloads that start pods on demand, and that have a proxy only before the change.
 	IdleRemoved int `json:"idleRemoved,omitempty"`
+	// Number of sidecars that represent workloads missing from the input. No count of proxies or idle workloads includes them.
+	AssumedSidecars int `json:"assumedSidecars,omitempty"`
+	// Number of assumed sidecars whose configuration changes.
+	AssumedChanged int `json:"assumedChanged,omitempty"`
 	// Number of proxies with a configuration change that breaks requests. The report's "calls" field lists the requests.
 	Lose int `json:"lose"`
 	// LoseUnused counts proxies that lose configuration without breaking a request.
@@ -174,6 +178,8 @@ type Input struct {
 	Unknown bool `json:"unknown,omitempty"`
 	Changes int  `json:"changes"` // number of proxy configuration changes that this resource or setting causes
 	Proxies int  `json:"proxies"` // number of proxies that this resource or setting changes
+	// NoProxy is true if the resource applies to none of the compared proxies.
+	NoProxy bool `json:"-"`
 	// Set if the unknown effect is accepted.
 	Accepted *Acceptance `json:"accepted,omitempty"`
 }
@@ -236,6 +242,8 @@ type DiffGroup struct {
 	Lose bool `json:"lose,omitempty"`
 	// True if the workload has no running pods, so the group's pod is simulated.
 	Idle bool `json:"idle,omitempty"`
+	// Set for an idle sidecar that represents workloads missing from the input, such as those of "namespace billing".
+	AssumedFor string `json:"assumedFor,omitempty"`
 	// Was is the name of a proxy of the base that is like these,.
 	Was string `json:"-"`
 

@@ -18,6 +18,8 @@ type HostReport struct {
 	Context string `json:"context,omitempty"`
 	// The receiving proxies that are known to need the host; set only by the scope command.
 	Need *HostNeed `json:"need,omitempty"`
+	// Like "groups", for the sidecars that represent workloads missing from the input. Their "workloads" are such as "namespace billing".
+	Assumed []HostGroup `json:"assumed,omitempty"`
 }
 
 // HostNeed describes the proxies that receive a host and are known to need it.
@@ -36,4 +38,6 @@ type HostGroup struct {
 	Proxies  []string `json:"proxies"`       // sorted pod names, as "namespace/name"
 	// The proxies' workloads, sorted.
 	Workloads []string `json:"workloads"`
+	// The size of the host's configuration in the first proxy; set only by the scope command, for assumed sidecars.
+	Bytes int64 `json:"bytes,omitempty"`
 }

@@ -72,6 +72,8 @@ type Finding struct {
 	Commands []string `json:"commands,omitempty"`
 	// In a lint report, identifies the content of a field inside a list, so that --baseline recognizes the finding at another index.
 	Fingerprint string `json:"fingerprint,omitempty"`
+	// True if only assumed sidecars are affected. Such a finding is never an error.
+	Assumed bool `json:"assumed,omitempty"`
 }
 
 // Same reports a finding of the same rule on the same field, wherever the object stands.

@@ -89,6 +89,7 @@ func DiffForCheck(ctx context.Context, base, head Side, check *Check, o Options)
 	compared := background.Start(func() *result.Diff { return compareAudits(base, head) })
 	if saved := slices.IndexFunc([]Side{base, head}, func(s Side) bool { return s.Mesh == nil }); saved >= 0 {
 		d := compared()
+		d.Generated = slices.DeleteFunc(d.Generated, isOfAssumedSidecar)
 		if d.Summary.Changed+d.Summary.Emptied+d.Summary.IdleRemoved+len(d.Inputs)+len(d.Generated) > 0 {
 			d.NotJudged = []Side{base, head}[saved].Label + " is a saved report; use a snapshot instead"
 		}
@@ -272,6 +273,7 @@ func (a *Analysis) compare(
 	found.preview = a.preview
 	causes := a.newCauseFinder(comparison)
 	add := func(v *verdict) {
+		v.isAssumed = c.isAssumed(v)
 		if found.isReported && causes.hold(v) {
 			return
 		}
@@ -301,7 +303,8 @@ func (a *Analysis) compare(
 	if c.standIns != nil {
 		a.doubts = append(a.doubts, c.standIns.doubts(findings)...)
 	}
-	return findings, slices.Concat(c.gaps.List, assumed.gaps.List, searchGaps(comparison.Gaps)), ctx.Err()
+	findings, unproven := a.splitAssumed(comparison, findings)
+	return findings, slices.Concat(unproven, c.gaps.List, assumed.gaps.List, searchGaps(comparison.Gaps)), ctx.Err()
 }
 
 // selection holds the selected workloads and standalone pods, by namespace and name. nil selects all.

@@ -55,6 +55,7 @@ type verdict struct {
 	replacement     *reach.Client      // the gateway that takes over from a removed one; can be nil
 	witnesses       []string           // of a potential failure
 	missing         result.MissingData // set if no client is known to send the request, but it has no witness
+	isAssumed       bool               // see classifier.isAssumed
 	blamed          blamed
 	// traced is the outcome in the head mesh before any rule changed it.
 	traced reach.Summary
@@ -69,6 +70,7 @@ var clientRules = []func(*classifier, *verdict){
 	(*classifier).applySelection,
 	(*classifier).skipSystemPods,
 	(*classifier).skipSelfRequests,
+	(*classifier).skipObservedNamespaces,
 }
 
 var outcomeRules = []func(*classifier, *verdict){
@@ -104,6 +106,7 @@ var outcomeRules = []func(*classifier, *verdict){
 	(*classifier).weighTargetedDenial,
 	(*classifier).weighAnonymousClient,
 	(*classifier).weighAssumptions,
+	(*classifier).weighAssumedWorkloads,
 	(*classifier).checkDroppedPath,
 	(*classifier).skipLostCallouts,
 }

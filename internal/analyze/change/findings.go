@@ -56,6 +56,7 @@ type findingKey struct {
 	observedRequest      bool
 	gainedMutualTLS      bool
 	isUnknown            bool // whether the clients send the request
+	isAssumed            bool // see classifier.isAssumed
 }
 
 type requestKey struct {
@@ -105,7 +106,7 @@ func (c *collector) add(v *verdict) {
 		category: v.category, clientKind: example.From.Kind, protocol: call.Protocol,
 		before: example.Before.Text, after: example.After.Text, lostProtection: v.lostProtection, ambient: example.From.Ambient,
 		secondFault: v.secondFault, gainedMutualTLS: example.GainedMutualTLS,
-		observedRequest: v.observedRequest, isUnknown: v.missing.Reason != "",
+		observedRequest: v.observedRequest, isUnknown: v.missing.Reason != "", isAssumed: v.isAssumed,
 	}
 	if call.Host == traffic.Unregistered && !v.Request.Source.External { // one finding for all unknown hosts
 		key.port, key.protocol = 0, ""
@@ -220,6 +221,9 @@ func compareExamples(a, b *result.Call) int {
 
 // covers reports whether a finding makes another one with the same destination and causes redundant.
 func (k *findingKey) covers(other *findingKey) bool {
+	if k.isAssumed != other.isAssumed {
+		return false
+	}
 	isAlike := k.category == other.category && k.isUnknown == other.isUnknown && k.clientKind == other.clientKind
 	return k.category == broken && other.category == unused || isAlike && k.protocol == "http" && other.protocol == "tcp"
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/rejected"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
 // addRejections adds a finding for each setting that the selected proxies start to reject, unless it causes a reported failure.
@@ -25,6 +27,7 @@ func (a *Analysis) addRejections(d *result.Diff, base, head Side) {
 		edited[d.Inputs[i].Ref().Namespace] = 1
 	}
 	slices.SortStableFunc(after.Proxies, func(a, b rejected.Proxy) int { return edited[b.Namespace] - edited[a.Namespace] })
+	var unproven []result.Finding
 	for _, proxy := range after.Proxies {
 		found, _ := after.Check(proxy)
 		for _, f := range rejected.Add(nil, found...) {
@@ -32,8 +35,19 @@ func (a *Analysis) addRejections(d *result.Diff, base, head Side) {
 			if skipped || rejected.Index(old, f) >= 0 || wasRenamed(d, old, f) || causesFailure(d, f) {
 				continue
 			}
+			if unseen.IsSidecar(proxy.Pod) {
+				unproven = rejected.Add(unproven, f)
+				continue
+			}
 			d.Findings.New = rejected.Add(d.Findings.New, f)
 			d.Findings.New[rejected.Index(d.Findings.New, f)].Proxies += proxy.Group.Proxies
+		}
+	}
+	for _, f := range unproven {
+		if rejected.Index(d.Findings.New, f) < 0 {
+			d.Gaps = append(d.Gaps, effect.Unknown("assumed-rejection", f.Object,
+				"An assumed sidecar would reject its configuration because of %s. %s "+unseen.SupplyWorkloads,
+				cmp.Or(f.Field, "this resource"), effect.Wording(f.Cause)))
 		}
 	}
 	if d.Summary.Rejected = len(d.Findings.New); before.Limited || after.Limited {

@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
 // Limits for checking intermediate states. Hazards beyond them are reported unverified.
@@ -67,10 +68,14 @@ func (s *orderSearch) regression(ctx context.Context, inputs ...string) (first *
 	}
 	s.remaining--
 	var findings []*finding
+	var gaps []result.Gap
 	partial := s.newNetwork(s.partialMesh(inputs), nil)
-	findings, _, s.err = s.compare(ctx, partial, withoutCauses, "checking the apply order", reach.Options{})
+	findings, gaps, s.err = s.compare(ctx, partial, withoutCauses, "checking the apply order", reach.Options{})
 	if i := slices.IndexFunc(findings, func(f *finding) bool { return isRegression(&f.CallChange) && !s.permanent[f.destination()] }); i >= 0 {
 		first = findings[i]
+	}
+	if first == nil && slices.ContainsFunc(gaps, func(g result.Gap) bool { return g.Code == unseen.RequestsCode }) {
+		return nil, false
 	}
 	s.states[key] = first
 	return first, true

@@ -13,7 +13,7 @@ import (
 func mayBeRetired(client *reach.Client) bool {
 	before, after := client.Pods[reach.Base], client.Pods[reach.Head]
 	isScaledToZero := idle.MayBeRetired(before.Pod) || idle.MayBeRetired(after.Pod)
-	return isScaledToZero && before.ServiceAccount == after.ServiceAccount
+	return isScaledToZero && !client.IsAssumed() && before.ServiceAccount == after.ServiceAccount
 }
 
 // classifyKnativeRevisions handles the revisions that are scaled to zero. The newest starts on demand, so it is not retired.

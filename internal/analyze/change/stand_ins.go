@@ -117,7 +117,7 @@ func (s *standIns) doubts(findings []*finding) (doubts []Doubt) {
 	s.byHost = map[string][]*finding{}
 	var potential []result.CallChange
 	for _, f := range findings {
-		if f.Fate != unused && f.Fate != broken {
+		if f.Fate != unused && f.Fate != broken || f.key.isAssumed {
 			continue
 		}
 		s.byHost[f.Host] = append(s.byHost[f.Host], f)
@@ -275,8 +275,7 @@ func (s *standIns) isWorse(d *reach.Difference, sendsTCP bool) bool {
 	}
 	// The real client has another identity, and the data shows that it gets through. It is affected if it no longer gets that far.
 	if d.Before.AlwaysFails() && isDenied(before) {
-		failsEarlier := after.Outcome.Failed() && !isDenied(after)
-		return failsEarlier || before.Backend().Host != "" && after.Backend().Host == "" || losesIdentity(before, after)
+		return stopsEarlier(before, after)
 	}
 	if d.Before.Equal(&d.After) && !d.Destination.Redeclared() {
 		return false
@@ -284,6 +283,12 @@ func (s *standIns) isWorse(d *reach.Difference, sendsTCP bool) bool {
 	v := &verdict{Difference: *d, traced: d.After}
 	s.applyRules(v)
 	return v.category == broken || v.category == passthrough || v.category == uncertain
+}
+
+// stopsEarlier reports whether a denied request no longer arrives at the policy as it did.
+func stopsEarlier(before, after *dataplane.Path) bool {
+	failsEarlier := after.Outcome.Failed() && !isDenied(after)
+	return failsEarlier || before.Backend().Host != "" && after.Backend().Host == "" || losesIdentity(before, after)
 }
 
 // clientsFor returns the stand-ins of a client.

@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
 func (v *verdict) request() dependency.Request {
@@ -192,7 +193,7 @@ func (c *classifier) noteUncovered(unknown dependency.UnknownClients) {
 		c.uncovered[advice] = map[string]bool{}
 	}
 	for id := range unknown.Clients.All {
-		if pod := c.Clients[id].Pods[reach.Base]; pod != nil {
+		if pod := c.Clients[id].Pods[reach.Base]; pod != nil && !unseen.IsSidecar(pod.Pod) {
 			c.uncovered[advice][pod.Namespace] = true
 		}
 	}

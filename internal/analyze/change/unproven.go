@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
@@ -54,7 +55,7 @@ func (c *classifier) unknownNewBackend(v *verdict) string {
 			continue
 		}
 		switch old := c.Networks[reach.Base].Service(svc.Namespace, svc.Name); {
-		case old == nil:
+		case old == nil, c.movesToAssumedServer(v, old, backend.Host):
 			return fmt.Sprintf("if Service %s/%s and its pods exist. %s", svc.Namespace, svc.Name, dataplane.SupplyBackend)
 		case old.Placeholder() && old.Port(backend.Port) == nil:
 			return fmt.Sprintf("if Service %s/%s has port %d. %s", svc.Namespace, svc.Name, backend.Port, dataplane.SupplyBackend)
@@ -63,6 +64,13 @@ func (c *classifier) unknownNewBackend(v *verdict) string {
 		}
 	}
 	return ""
+}
+
+// movesToAssumedServer reports whether a request for another host is newly routed to a server that nothing shows to exist.
+// If the client is assumed too, the manifest of the Service is enough.
+func (c *classifier) movesToAssumedServer(v *verdict, svc *dataplane.Service, host string) bool {
+	isNew := dependency.ServiceHost(v.Destination.Name()) != host && !slices.ContainsFunc(v.Before.Paths, passesService(host))
+	return isNew && isAssumedServer(c.Networks[reach.Base], host) && (svc.Placeholder() || !v.Client.IsAssumed())
 }
 
 func assumesSubset(network *dataplane.Network, svc snapshot.Key, name string) bool {

@@ -49,6 +49,7 @@ var rules = []func(*Comparison){
 	(*Comparison).checkIngresses,
 	(*Comparison).checkProbedPorts,
 	(*Comparison).checkPodSecurity,
+	(*Comparison).checkOnlyAssumedProxies,
 }
 
 // Account adds the gaps and warnings of the edits to the diff.

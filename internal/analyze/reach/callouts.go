@@ -11,7 +11,11 @@ func (c *Comparison) LostCallouts() (list []*Difference) {
 	if len(c.Networks[Head].Callouts()) == 0 {
 		return nil
 	}
-	ofSidecars := map[*dataplane.Callout]*Difference{}
+	type key struct {
+		callout   *dataplane.Callout
+		isAssumed bool
+	}
+	ofSidecars := map[key]*Difference{}
 	for _, client := range slices.Concat(c.Clients[:c.listed], c.waypoints()) {
 		if !client.Pods[Base].HasProxy() || !client.Pods[Head].HasProxy() {
 			continue
@@ -20,7 +24,7 @@ func (c *Comparison) LostCallouts() (list []*Difference) {
 			if !c.loses(client, callout) {
 				continue
 			}
-			if known := ofSidecars[callout]; known != nil && client.Kind == Workload {
+			if known := ofSidecars[key{callout, client.IsAssumed()}]; known != nil && client.Kind == Workload {
 				known.Clients.Add(client.ID)
 				continue
 			}
@@ -30,7 +34,7 @@ func (c *Comparison) LostCallouts() (list []*Difference) {
 			}
 			list = append(list, d)
 			if client.Kind == Workload {
-				ofSidecars[callout] = d
+				ofSidecars[key{callout, client.IsAssumed()}] = d
 			}
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
 // ClientKind is where a client runs, and how it is known.
@@ -41,6 +42,9 @@ type Client struct {
 func (c *Client) Renamed() bool {
 	return c.Kind == Workload && workloadOf(c.Pods[Base]) != workloadOf(c.Pods[Head])
 }
+
+// IsAssumed reports whether the client is an assumed sidecar. A Difference never has both assumed and other clients.
+func (c *Client) IsAssumed() bool { return c.Pods[Head] != nil && unseen.IsSidecar(c.Pods[Head].Pod) }
 
 // ClientOf returns a client for a workload that a comparison does not list. Its ID is 0.
 func ClientOf(pods [2]*dataplane.Pod) *Client {
@@ -133,7 +137,9 @@ func (c *Comparison) addPods(pods [2]*dataplane.Pod) *Client {
 			client.Kind, client.Sources[side].Address = GatewayClient, calls.Caller
 		}
 	}
-	if client.Kind == Workload && pods[Base].InMesh() && pods[Head].InMesh() {
+	if client.IsAssumed() {
+		c.assumed.Add(len(c.Clients))
+	} else if client.StaysInMesh() {
 		for _, namespace := range []string{"", pods[Head].Namespace} {
 			c.sidecarIn[namespace] = cmp.Or(c.sidecarIn[namespace], client)
 		}
@@ -146,7 +152,10 @@ func (c *Comparison) pairPods() (pairs [][2]*dataplane.Pod) {
 	var unmatched [2][]*dataplane.Pod
 	for side, network := range c.Networks {
 		for _, pod := range network.Pods() {
-			c.inputHas[pod.Namespace], c.accounts[[2]string{pod.Namespace, cmp.Or(pod.ServiceAccount, "default")}] = true, true
+			if !unseen.IsSidecar(pod.Pod) {
+				c.inputHas[pod.Namespace] = true
+				c.accounts[[2]string{pod.Namespace, cmp.Or(pod.ServiceAccount, "default")}] = true
+			}
 			var pair [2]*dataplane.Pod
 			pair[side] = pod
 			switch other := c.Networks[1-side].Pod(pod.Source()); {

@@ -88,6 +88,7 @@ type Comparison struct {
 	catalog      *catalog  // also has the destinations that the change cannot affect; nil before the search
 	anonymous    []*Client // one for each cluster that both meshes have
 	external     *Client
+	assumed      Set // see Client.IsAssumed
 	principals   map[principalKey]*Client
 	inputHas     map[string]bool    // namespaces that have pods
 	accounts     map[[2]string]bool // the namespaces and service accounts of those pods
@@ -190,7 +191,7 @@ func (c *Comparison) eachGroup(ctx context.Context, visit func(*Destination, gro
 		if err != nil {
 			return err
 		}
-		for _, g := range groups {
+		for _, g := range c.separateAssumed(groups) {
 			if err := visit(d, g); err != nil {
 				return err
 			}
@@ -200,6 +201,18 @@ func (c *Comparison) eachGroup(ctx context.Context, visit func(*Destination, gro
 		}
 	}
 	return nil
+}
+
+// separateAssumed keeps an assumed sidecar from representing real clients.
+func (c *Comparison) separateAssumed(groups []group) []group {
+	for i, g := range groups {
+		if g.clients.Overlaps(c.assumed) && !g.clients.SubsetOf(c.assumed) {
+			groups[i].clients = g.clients.Without(c.assumed)
+			g.clients = g.clients.Intersect(c.assumed)
+			groups = append(groups, g)
+		}
+	}
+	return groups
 }
 
 func (c *Comparison) addGap(gap Gap) {
@@ -237,7 +250,9 @@ func (c *Comparison) compare(ctx context.Context, d *Destination, g group, visit
 			}
 			fault = nil
 		}
-		if fault != nil || !before.Equal(&after) || g.changed && inDoubt(d, &before, &after) {
+		// The real client has another identity, so it matters how the request arrives.
+		isDeniedDifferently := client.IsAssumed() && before.alwaysDenied() && before.Worst.Backend().Host != after.Worst.Backend().Host
+		if fault != nil || isDeniedDifferently || !before.Equal(&after) || g.changed && inDoubt(d, &before, &after) {
 			found := difference(fault)
 			reported[found.outcomeKey()] = true
 			visit(found)

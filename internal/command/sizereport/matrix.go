@@ -94,7 +94,9 @@ func newMatrix(c *audit.Computation, x axis, columns []string, adjust func(row s
 	b := &matrixBuilder{computation: c, texts: map[string]int{}, services: make([][]int, len(columns))}
 	proxies := map[string]int{}
 	for i := range a.Groups {
-		proxies[x.label(a.Groups[i].Namespace)] += a.Groups[i].Proxies
+		if g := &a.Groups[i]; g.Proxies > 0 {
+			proxies[x.label(g.Namespace)] += g.Proxies
+		}
 	}
 	b.Rows, b.Columns, b.Cells = sortLabels(slices.Collect(maps.Keys(proxies))), columns, []htmlreport.MatrixCell{}
 	for i := range a.Services {
@@ -110,7 +112,9 @@ func newMatrix(c *audit.Computation, x axis, columns []string, adjust func(row s
 		}
 	}
 	for usage := range c.Usage() {
-		rows[x.label(usage.Example.Namespace)].add(usage, b.services)
+		if usage.Proxies > 0 {
+			rows[x.label(usage.Example.Namespace)].add(usage, b.services)
+		}
 	}
 	for row, name := range b.Rows {
 		adjust(name, rows[name])
@@ -214,7 +218,7 @@ func visibility(titles []string, computations ...*audit.Computation) htmlreport.
 			columns = append(columns, x.label(c.Audit.Services[i].Namespace))
 		}
 	}
-	if columns = sortLabels(columns); len(columns) == 0 {
+	if columns = sortLabels(columns); len(columns) == 0 || computations[0].Audit.RunningProxies() == 0 {
 		return htmlreport.Section{}
 	}
 	section := htmlreport.Section{

@@ -15,17 +15,20 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/report/costtext"
 	"github.com/mesh-audit/mesh-audit/internal/report/htmlreport"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
 // ScopeHTML writes the size of every proxy's configuration and the services that cause it. input describes the source and filters.
 // The computation must have costs.
 func ScopeHTML(w io.Writer, c *audit.Computation, input string) error {
-	a := c.Audit
+	a := unseen.WithoutSidecars(c.Audit)
 	page := &htmlreport.Page{Command: "scope", Subject: meshText(&a.Mesh), Input: input}
 	page.Verdict.Text = "No proxies were found. Check the input files, the -n and -l filters, and --inject."
 	if len(a.Proxies) > 0 {
 		page.Verdict.Text, page.Stats = costtext.Headline(a.Mesh.Totals), scopeStats(a)
+	} else if len(c.Audit.Proxies) > 0 {
+		page.Verdict.Text = "The input has no workloads, so every sidecar is assumed."
 	}
 	if a.Usage != nil {
 		page.Verdict.Text += " " + costtext.Services(a)
@@ -44,8 +47,19 @@ func ScopeHTML(w io.Writer, c *audit.Computation, input string) error {
 		page.Alerts = append(page.Alerts, htmlreport.Message{Style: textui.Warning, Label: "WARNING:", Text: costtext.Warning(&m)})
 	}
 	page.Add(blocking, largestResources(a), visibility([]string{""}, c), namespaceCosts(a.Costs), services(a), proxies(a),
-		unusedSubsets(a.Costs), limitations)
+		assumedSidecars(c.Audit), unusedSubsets(a.Costs), limitations)
 	return page.Write(w)
+}
+
+func assumedSidecars(a *result.Audit) htmlreport.Section {
+	table := htmlreport.NewTable("Assumed sidecars", "A sidecar in", "Services", "Clusters", "Listeners", "Size", "Scope")
+	for _, p := range unseen.SidecarsOf(a) {
+		g := a.GroupByID(p.Group)
+		s := a.ScopeByID(g.Scope)
+		table.Add(htmlreport.Text(p.AssumedFor), htmlreport.Int(s.Services), htmlreport.Int(g.Counts.CDS), htmlreport.Int(g.Counts.LDS),
+			htmlreport.Bytes(g.Bytes.Total), htmlreport.Text(s.Text))
+	}
+	return table.Section(costtext.AssumedSidecars)
 }
 
 func meshText(m *result.MeshInfo) string {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
 // unanalyzed is a reason why a comparison has no verdict.
@@ -17,6 +18,8 @@ type unanalyzed struct {
 	digest   string // of the cause and the edit
 	// resourceDigest is that of the gap's object, if the change adds or edits it. Earlier releases stored it.
 	resourceDigest string
+	// replaced is the reason that earlier releases reported for the same edit. It can be nil.
+	replaced *unanalyzed
 }
 
 // entry returns the narrowest entry.
@@ -27,6 +30,9 @@ func (u *unanalyzed) entry() Name {
 func (u *unanalyzed) matches(entry Name) bool {
 	if !allows(entry.Field, u.gap.Field) {
 		return false
+	}
+	if u.replaced != nil && u.replaced.matches(entry) {
+		return true
 	}
 	coversEveryVersion := entry.Digest == "" && entry.Message == ""
 	earlierDigest, _, _ := strings.Cut(u.digest, "-") // see TrialDigest
@@ -77,6 +83,11 @@ func unanalyzedOf(d *result.Diff, paths Paths) (list []unanalyzed) {
 			u.resourceDigest = own[len(own)-1]
 		}
 		u.digest = cmp.Or(gap.Digest, effect.Digest(gap.Code, gap.Facts, edit))
+		if gap.Code == unseen.RequestsCode && gap.Object.Kind == "Sidecar" {
+			u.replaced = new(u)
+			u.replaced.gap = effect.Unknown("policy-pods-missing", gap.Object, "")
+			u.replaced.digest = effect.Digest(u.replaced.gap.Code, u.replaced.gap.Facts, edit)
+		}
 		list = append(list, u)
 	}
 	for i := range d.Diagnostics {

@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
 // subject is the part of the analysis that a condition depends on.
@@ -22,6 +23,7 @@ const (
 	requests
 	findings
 	proxyMemory
+	totalConfig
 )
 
 // Condition is one value of diff --fail-on.
@@ -95,7 +97,7 @@ func Parse(text string) (Condition, error) {
 		}}, nil
 	}
 	if measure == "istiod" {
-		return Condition{text, proxyConfig, func(d *result.Diff) string {
+		return Condition{text, totalConfig, func(d *result.Diff) string {
 			if total := d.Summary.Istiod; exceeds(total) {
 				return "the total configuration that istiod sends " + growthText(total)
 			}
@@ -111,6 +113,9 @@ func Parse(text string) (Condition, error) {
 		}
 		if most == nil {
 			return ""
+		}
+		if most.AssumedFor != "" {
+			return "the configuration of " + unseen.Sidecars([]string{most.AssumedFor}, 1) + " " + growthText(most.Growth())
 		}
 		_, workload, _ := strings.Cut(most.Workload, "/")
 		return "the configuration of " + most.Namespace + "/" + cmp.Or(workload, most.Proxies[0]) + " " + growthText(most.Growth())
@@ -191,6 +196,7 @@ func differences(d *result.Diff) string {
 	return join(
 		count(d.Summary.Changed, "proxy changes", "proxies change"),
 		count(d.Summary.IdleChanged, "idle workload changes", "idle workloads change"),
+		count(d.Summary.AssumedChanged, "assumed sidecar changes", "assumed sidecars change"),
 		count(d.Summary.Added, "proxy is added", "proxies are added"),
 		count(d.Summary.Removed, "proxy is removed", "proxies are removed"),
 		count(d.Summary.IdleAdded, "idle workload gains a proxy", "idle workloads gain a proxy"),

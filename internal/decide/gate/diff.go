@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -29,12 +30,12 @@ func decideDiff(d *result.Diff, conditions []Condition) result.GateResult {
 	if len(conditions) == 0 {
 		return decide(differs(d) && !unread, unread || d.NotJudged != "" || firstBlocking(d.Gaps, true) != nil)
 	}
-	proven := d.Proven()
+	proven := withoutAssumed(d.Proven())
 	var failed, incomplete bool
 	var newGaps []result.Gap
 	for _, c := range conditions {
 		outcome := result.Gate{Condition: c.text, Result: result.GateIncomplete}
-		match, obstacle, gap := c.match(proven), c.obstacle(d), firstBlocking(d.Gaps, c.subject == requests)
+		match, obstacle, gap := c.match(proven), cmp.Or(c.assumedObstacle(d), c.obstacle(d)), firstBlocking(d.Gaps, c.subject == requests)
 		switch {
 		case match != "" && effect.HasProxies(d):
 			outcome.Result, outcome.Reason = result.GateFailed, match
@@ -113,7 +114,7 @@ func (c *Condition) obstacle(d *result.Diff) string {
 		return "a saved report has no memory estimates for some proxies. Save it again with this version of mesh-audit"
 	case c.subject != requests:
 		return ""
-	case !effect.KeepsProxy(&d.Summary) && d.Summary.Added+d.Summary.IdleAdded == 0:
+	case effect.HasRealProxies(d) && !effect.KeepsProxy(&d.Summary) && d.Summary.Added+d.Summary.IdleAdded == 0:
 		return "the change removes every proxy, so there are no requests to compare. " +
 			"If the manifests moved, pass both the old and the new path with -f"
 	}

@@ -112,7 +112,7 @@ func (r runner) checkUnlisted(ctx context.Context, listed *Check) (checks []*Che
 		}
 		assumesProxies := listed.parts.ShowsMesh && !c.parts.ShowsMesh && !c.injects
 		switch {
-		case c.state == unselected, c.state == checked && (assumesProxies || !effect.HasProxies(c.Report)):
+		case c.state == unselected, c.state == checked && (assumesProxies || !effect.HasRealProxies(c.Report)):
 			c = &Check{name: part.Name, state: outsideMesh, err: errOutsideMesh}
 		case c.state == unread, c.state == invalid:
 			c.state = unread

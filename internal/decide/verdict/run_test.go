@@ -21,7 +21,7 @@ import (
 // files maps paths to their content. An empty content deletes the file.
 type files map[string]string
 
-func (f files) write(t *testing.T) {
+func (f files) write(t testing.TB) {
 	t.Helper()
 	for name, text := range f {
 		err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o700), os.RemoveAll(name))
@@ -56,7 +56,7 @@ var (
 	harmless = meshtest.Object("DestinationRule", "shop/cart", "host: cart, trafficPolicy: {loadBalancer: {simple: RANDOM}}")
 )
 
-func runPlan(t *testing.T, r settings.Request, o PlanOptions) (*Outcome, error) {
+func runPlan(t testing.TB, r settings.Request, o PlanOptions) (*Outcome, error) {
 	t.Helper()
 	r.Sides.Loaded, r.Sides.Notef = func(*load.Result) {}, func(string, ...any) {}
 	r.Sides.Istiod.KeySetBytes = 426 // the default of --jwks-bytes

@@ -53,7 +53,7 @@ func (o Options) trials(d *result.Diff) []render.Trial {
 	proxiesChange := d.Summary.Changed+d.Summary.IdleChanged > 0 || len(d.Inputs) > 0 && o.Filter != "" // a policy can hide nothing else
 	matters := map[render.Assumption]bool{
 		render.SameInput: o.SelectsByInput, render.WithValues: true, render.WithoutAdopted: true, render.WithGatewayPods: len(d.Inputs) > 0,
-		render.WithoutOverlays: !proxiesChange, render.WithoutUnconfirmed: proxiesChange,
+		render.WithoutOverlays: !proxiesChange, render.WithoutUnconfirmed: proxiesChange || d.Summary.AssumedChanged > 0,
 	}
 	return slices.DeleteFunc(append([]render.Trial{{Assumes: render.SameInput}}, o.Sides.Rendering.Trials...), func(t render.Trial) bool {
 		return !matters[t.Assumes] || len(o.Conditions) == 0 && t.Assumes != render.SameInput
@@ -76,7 +76,7 @@ func (o Options) runTrials(ctx context.Context, base, head *input.Mesh, d *resul
 	}
 	for _, t := range trials {
 		digests, previewed := t.Preview(ctx, d.Inputs)
-		if previewed && (passed[digests] || digests[0] == digests[1] && d.Summary.Changed+d.Summary.IdleChanged == 0) {
+		if previewed && (passed[digests] || digests[0] == digests[1] && len(d.Groups) == 0) {
 			continue
 		}
 		outcome, blocking, err := o.runTrial(ctx, t, values, base, head)

@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
 // backend is a route destination whose Service or pods may be created outside the input.
@@ -29,6 +30,13 @@ type backend struct {
 	defaultPort int32                           // set if nothing names a port
 	subsets     []string                        // that routes name, if no DestinationRule in the input is for the Service
 	newRules    []*networkingv1.DestinationRule // that the change adds for those subsets
+}
+
+func (b *backend) String() string {
+	if b.key.Name == unseen.AnyService {
+		return unseen.Namespace(b.key.Namespace)
+	}
+	return "Service " + b.key.Namespace + "/" + b.key.Name
 }
 
 // unknownBackends returns the missing destinations that an unrendered release or an operator might create.
@@ -46,7 +54,7 @@ func (x *index) unknownBackends(otherRepositories bool) []*backend {
 	addPorts(out, slices.Concat(x.references, x.providerPorts()))
 	for _, r := range x.references {
 		if b := seen[r.service]; b != nil && len(b.ports) == 0 {
-			b.defaultPort = cmp.Or(defaultPorts[r.protocol], 80)
+			b.defaultPort = cmp.Or(x.importedPorts[b.key], defaultPorts[r.protocol], 80)
 			b.ports[b.defaultPort] = r.protocol
 		}
 	}

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	networking "istio.io/api/networking/v1alpha3"
-
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
@@ -19,6 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/injection"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
 func versionOf(r release.Release) [2]string { return [2]string{r.Namespace, r.Digest} }
@@ -137,12 +136,12 @@ func (x *index) policyGaps(before *index, backends []*backend) (gaps []result.Ga
 			continue
 		}
 		owner := x.unknownPods(before, backends, scope, isNetworkPolicy)
-		if owner == "" && (x.affectsServers(p) || before.affectsServers(p)) {
+		if owner == "" {
 			owner = x.knativeServers(before, scope)
 		}
 		if owner != "" {
 			gaps = append(gaps, effect.Unknown("policy-pods-missing", p.ref,
-				"This policy changed and may apply to the pods of %s.", effect.Wording(owner)))
+				"This policy changed and may apply to the pods of %s. "+unseen.SupplyWorkloads, effect.Wording(owner)))
 		}
 	}
 	return gaps
@@ -164,7 +163,7 @@ func (x *index) unknownPods(before *index, backends []*backend, scope string, wi
 	inScope := func(namespace string) bool { return scope == "" || scope == namespace }
 	for _, b := range backends {
 		if inScope(b.key.Namespace) && (withoutProxy || x.mayBeInMesh(b.key.Namespace)) {
-			return "Service " + b.key.Namespace + "/" + b.key.Name + ", which are not in the input"
+			return b.String() + ", which are not in the input"
 		}
 	}
 	for _, r := range x.files.Releases {
@@ -181,14 +180,6 @@ func (x *index) unknownPods(before *index, backends []*backend, scope string, wi
 		}
 	}
 	return ""
-}
-
-// affectsServers reports whether this revision of a policy applies to inbound requests.
-func (x *index) affectsServers(changed policy) bool {
-	return slices.ContainsFunc(x.policies, func(p policy) bool {
-		sidecar, isSidecar := p.spec.(*networking.Sidecar)
-		return inventory.KeyOf(p.ref) == inventory.KeyOf(changed.ref) && (!isSidecar || len(sidecar.GetIngress()) > 0)
-	})
 }
 
 // knativeServers is like unknownPods, for a Knative Service. Only the requests that its pods send are analyzed.

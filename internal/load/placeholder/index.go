@@ -2,11 +2,11 @@ package placeholder
 
 import (
 	"cmp"
-	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
 
+	networking "istio.io/api/networking/v1alpha3"
 	security "istio.io/api/security/v1beta1"
 	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
 	networkingv1alpha3 "istio.io/client-go/pkg/apis/networking/v1alpha3"
@@ -39,7 +39,7 @@ type index struct {
 	endpoints   map[snapshot.Key]bool          // Services with declared endpoints
 	proxyLabels []map[string]string            // of workloads that declare a proxy container, as gateways do
 	entryHosts  map[string]bool
-	rules       []*networkingv1.DestinationRule
+	rules       map[snapshot.Key][]*networkingv1.DestinationRule // by Service
 	gateways    []gateway
 	policies    []policy
 	unrendered  []release.Release
@@ -50,25 +50,10 @@ type index struct {
 	meshRoutes map[snapshot.Key]bool // routes with a parent other than a Gateway
 	providers  []provider
 
+	importedPorts map[snapshot.Key]int32 // by Service; see indexImportedPorts
+
 	addedClusters      []filterPatch
 	authorizerClusters []string
-}
-
-// policy is a resource that applies to workloads by selector and can block their requests.
-type policy struct {
-	ref      result.Ref
-	selector map[string]string
-	spec     any
-}
-
-func (x *index) addPolicy(ref result.Ref, selector map[string]string, spec any) {
-	x.policies = append(x.policies, policy{ref, selector, spec})
-}
-
-// content returns the spec as JSON.
-func (p *policy) content() string {
-	text, _ := json.Marshal(p.spec) // it was decoded from JSON
-	return string(text)
 }
 
 // newIndex returns nil if the input has running pods.
@@ -82,12 +67,8 @@ func newIndex(in Input) *index {
 	if slices.ContainsFunc(all.Objects, isRunningPod) {
 		return nil
 	}
-	x := &index{
-		files: in.Files, control: findControlPlane(all.Objects, in.Overrides),
-		defined: map[snapshot.Key]bool{}, namespaces: map[string]*corev1.Namespace{}, services: map[string][]*corev1.Service{},
-		podLabels: map[string][]map[string]string{}, endpoints: map[snapshot.Key]bool{}, entryHosts: map[string]bool{},
-		meshRoutes: map[snapshot.Key]bool{},
-	}
+	x := emptyIndex(in.Files)
+	x.control = findControlPlane(all.Objects, in.Overrides)
 	for _, o := range slices.Concat(all.Objects, complete.Generated(&all, in.Overrides)) {
 		key := keyOf(o.Obj)
 		x.defined[key] = true
@@ -101,7 +82,7 @@ func newIndex(in Input) *index {
 	}
 	x.indexProviderServices()
 	x.indexAuthorizerClusters()
-	x.unrendered = slices.DeleteFunc(slices.Clone(all.Releases), func(r release.Release) bool { return r.Rendered || r.ControlPlane })
+	x.unrendered = unrenderedOf(all.Releases)
 	x.indexOtherClusters(in.OtherClusters)
 	facts := inventory.Facts{Defined: slices.Collect(maps.Keys(x.defined)), Elsewhere: all.Elsewhere}
 	for namespace := range x.podLabels {
@@ -114,6 +95,19 @@ func newIndex(in Input) *index {
 	slices.SortStableFunc(x.policies, func(a, b policy) int { return compareRefs(a.ref, b.ref) })
 	slices.SortStableFunc(x.providers, func(a, b provider) int { return compareRefs(a.from, b.from) })
 	return x
+}
+
+func emptyIndex(files *load.Result) *index {
+	return &index{
+		files: files, defined: map[snapshot.Key]bool{}, namespaces: map[string]*corev1.Namespace{}, services: map[string][]*corev1.Service{},
+		podLabels: map[string][]map[string]string{}, endpoints: map[snapshot.Key]bool{}, entryHosts: map[string]bool{},
+		meshRoutes: map[snapshot.Key]bool{}, rules: map[snapshot.Key][]*networkingv1.DestinationRule{},
+		importedPorts: map[snapshot.Key]int32{},
+	}
+}
+
+func unrenderedOf(releases []release.Release) []release.Release {
+	return slices.DeleteFunc(slices.Clone(releases), func(r release.Release) bool { return r.Rendered || r.ControlPlane })
 }
 
 func isRunningPod(o load.Object) bool {
@@ -155,36 +149,33 @@ func (x *index) indexConfig(ref result.Ref, obj runtime.Object) {
 	case *discoveryv1.EndpointSlice:
 		x.endpoints[serviceKey(o.Namespace, o.Labels[discoveryv1.LabelServiceName])] = true
 	case *networkingv1.ServiceEntry:
-		// Without endpoints, DNS resolves the host, so a cluster name still needs its Service.
-		viaDNS := len(o.Spec.GetEndpoints()) == 0 && strings.Contains(o.Spec.GetResolution().String(), "DNS")
-		for _, host := range o.Spec.GetHosts() {
-			x.entryHosts[host] = x.entryHosts[host] || !viaDNS
-		}
+		x.indexServiceEntry(&o.Spec)
 	case *networkingv1.DestinationRule:
-		x.rules = append(x.rules, o)
+		x.addRule(o)
 	case *networkingv1alpha3.EnvoyFilter:
 		x.indexEnvoyFilter(ref, &o.Spec)
 	case *networkingv1.Gateway:
 		x.gateways = append(x.gateways, gateway{ref, &o.Spec})
 	case *networkingv1.Sidecar:
-		x.addPolicy(ref, o.Spec.GetWorkloadSelector().GetLabels(), &o.Spec)
+		x.addSidecarIngress(ref, &o.Spec)
+		x.indexImportedPorts(&o.Spec)
 	case *k8snetworkingv1.NetworkPolicy:
-		if len(o.Spec.PolicyTypes) == 0 || slices.Contains(o.Spec.PolicyTypes, k8snetworkingv1.PolicyTypeIngress) {
-			selector := union(o.Spec.PodSelector.MatchLabels)
-			for _, expression := range o.Spec.PodSelector.MatchExpressions {
-				selector[expression.String()] = "" // no known workload matches, so the policy might select unknown pods
-			}
-			x.addPolicy(ref, selector, []any{o.Spec.PodSelector, o.Spec.Ingress})
-		}
+		x.addNetworkPolicy(ref, &o.Spec)
 	case *securityv1.PeerAuthentication:
 		x.addPolicy(ref, o.Spec.GetSelector().GetMatchLabels(), &o.Spec)
 	case *securityv1.AuthorizationPolicy:
-		if o.Spec.GetTargetRef() == nil && len(o.Spec.GetTargetRefs()) == 0 {
-			x.addPolicy(ref, o.Spec.GetSelector().GetMatchLabels(), &o.Spec)
-		}
+		x.addUntargetedPolicy(ref, &o.Spec)
 		if o.Spec.GetAction() == security.AuthorizationPolicy_CUSTOM {
 			x.providers = append(x.providers, provider{ref, o.Spec.GetProvider().GetName()})
 		}
+	}
+}
+
+func (x *index) indexServiceEntry(spec *networking.ServiceEntry) {
+	// Without endpoints, DNS resolves the host, so a cluster name still needs its Service.
+	viaDNS := len(spec.GetEndpoints()) == 0 && strings.Contains(spec.GetResolution().String(), "DNS")
+	for _, host := range spec.GetHosts() {
+		x.entryHosts[host] = x.entryHosts[host] || !viaDNS
 	}
 }
 

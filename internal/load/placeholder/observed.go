@@ -30,7 +30,7 @@ func AddObserved(base, head Input, observed []Observed) {
 	if before == nil || after == nil {
 		return
 	}
-	before.references = before.observedReferences(after, observed)
+	before.references = before.observedReferences(after, observed, func(namespace string) bool { return len(before.podLabels[namespace]) > 0 })
 	backends := before.unknownBackends(true)
 	kept := slices.DeleteFunc(after.keptBackends(before, backends), after.lostRelease)
 	before.add(before.backendsFor(backends))
@@ -56,7 +56,7 @@ func declaredIndex(in Input) *index {
 	return x
 }
 
-func (x *index) observedReferences(after *index, observed []Observed) (out []reference) {
+func (x *index) observedReferences(after *index, observed []Observed, hasClients func(namespace string) bool) (out []reference) {
 	routed := map[snapshot.Key]bool{}
 	for _, r := range slices.Concat(x.references, after.references) {
 		routed[r.service] = true
@@ -68,7 +68,7 @@ func (x *index) observedReferences(after *index, observed []Observed) (out []ref
 		}
 		// A short name could be anything, such as a workload.
 		service, ok := x.serviceOf("", host)
-		if !ok || service.Namespace == "" || len(x.podLabels[o.ClientNamespace]) == 0 ||
+		if !ok || service.Namespace == "" || !hasClients(o.ClientNamespace) ||
 			routed[service] || x.defined[service] || after.defined[service] || after.entryHosts[host] {
 			continue
 		}

@@ -1,5 +1,5 @@
-// Package placeholder represents resources that manifests depend on but do not contain: gateways, route backends
-// and external authorization providers.
+// Package placeholder represents resources that manifests depend on but do not contain: gateways, route backends,
+// external authorization providers, and the sidecars and servers of namespaces without workloads.
 //
 // Without them, requests would fail both before and after a change, so a harmful change would look safe.
 // Placeholders are ordinary objects with the label snapshot.PlaceholderLabel, and a gap reports each assumption.

@@ -47,7 +47,13 @@ func findControlPlane(objects []load.Object, overrides snapshot.Overrides) contr
 			installed = installed || ok && d.Annotations[snapshot.AssumedAnnotation] == ""
 		}
 	}
-	snap := settings.Snapshot()
+	control := controlPlaneOf(settings.Snapshot(), overrides)
+	control.installed = installed
+	return control
+}
+
+// controlPlaneOf takes ownership of a snapshot with only istiod and its ConfigMaps.
+func controlPlaneOf(snap *snapshot.Snapshot, overrides snapshot.Overrides) controlPlane {
 	if snap.Overrides = overrides; len(snap.Istiods) > 0 {
 		snap.Overrides.Revision = "" // so that there is always a view
 	}
@@ -57,7 +63,6 @@ func findControlPlane(objects []load.Object, overrides snapshot.Overrides) contr
 		namespace: first.Namespace, root: first.RootNamespace, domain: first.Domain, views: views,
 		ingressSelector:     cmp.Or(first.Config.GetIngressSelector(), strings.TrimPrefix(first.Config.GetIngressService(), "istio-")),
 		gatewaysByNamespace: first.Flags.ScopeGatewayToNamespace,
-		installed:           installed,
 		configKnown: overrides.MeshConfigYAML != "" || slices.ContainsFunc(snap.ConfigMaps, func(cm snapshot.ConfigMap) bool {
 			return cm.Name != snapshot.CNIConfigMap && cm.Annotations[snapshot.AssumedAnnotation] == ""
 		}),

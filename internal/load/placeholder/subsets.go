@@ -20,11 +20,15 @@ func (x *index) unknownSubsets(b *backend, references []reference) (names []stri
 	return names
 }
 
+func (x *index) addRule(rule *networkingv1.DestinationRule) {
+	service, isService := x.serviceOf(rule.Namespace, rule.Spec.GetHost())
+	if isService {
+		x.rules[service] = append(x.rules[service], rule)
+	}
+}
+
 func (x *index) rulesFor(b *backend) []*networkingv1.DestinationRule {
-	return slices.DeleteFunc(slices.Clone(x.rules), func(rule *networkingv1.DestinationRule) bool {
-		key, ok := x.serviceOf(rule.Namespace, rule.Spec.GetHost())
-		return !ok || key != b.key
-	})
+	return slices.Clip(x.rules[b.key])
 }
 
 // assumedRule defines subsets that select all endpoints of a placeholder.

@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
 // KeyOf returns the key of a resource within its cluster.
@@ -42,6 +43,15 @@ func Of(m *mesh.Mesh) *Inventory {
 			return key.Kind == "ServiceAccount" && view.MissingClusters != nil && !running
 		})
 	})
+}
+
+// OfSnapshot is like Of, before the mesh model is built. It does not know the cluster domain or the missing clusters.
+func OfSnapshot(s *snapshot.Snapshot) *Inventory {
+	var clusters []*mesh.Cluster
+	for _, cluster := range s.Clusters() {
+		clusters = append(clusters, &mesh.Cluster{Snapshot: cluster})
+	}
+	return build(&mesh.Mesh{Snapshot: s}, clusters, nil)
 }
 
 // OfCluster returns the inventory of one cluster, regardless of what other clusters define.
@@ -98,7 +108,7 @@ func eachResource(snap *snapshot.Snapshot, visit func(*snapshot.Meta, snapshot.K
 	var last snapshot.Key // replicas are adjacent
 	for i := range snap.Pods {
 		pod := &snap.Pods[i]
-		if IsAssumedZtunnel(pod) {
+		if IsAssumedZtunnel(pod) || unseen.IsSidecar(pod) {
 			continue
 		}
 		if key := (snapshot.Key{Kind: "ServiceAccount", Namespace: pod.Namespace, Name: cmp.Or(pod.ServiceAccount, "default")}); key != last {

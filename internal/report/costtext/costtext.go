@@ -144,3 +144,7 @@ func Warning(m *result.LargeMessage) string {
 	return "The " + strings.ToUpper(m.Type) + " request from " + proxies + " is " + size +
 		". Above this limit, a proxy cannot reconnect. Check that " + xdslist.RequestLimitVariable + " is raised on " + where + "."
 }
+
+// AssumedSidecars introduces the table of the sidecars that represent workloads missing from the input.
+const AssumedSidecars = "The input lacks the workloads of these namespaces, so one sidecar is assumed for each. " +
+	"Services outside the input add to these sizes. To include them, use --on."

@@ -5,7 +5,10 @@ import (
 )
 
 // HasProxies reports whether there was anything to compare.
-func HasProxies(d *result.Diff) bool {
+func HasProxies(d *result.Diff) bool { return HasRealProxies(d) || d.Summary.AssumedSidecars > 0 }
+
+// HasRealProxies is like HasProxies, without the assumed sidecars.
+func HasRealProxies(d *result.Diff) bool {
 	s := &d.Summary
 	return d.Unchanged || KeepsProxy(s) || s.Added+s.Removed+s.IdleAdded+s.IdleRemoved > 0
 }

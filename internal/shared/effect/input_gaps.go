@@ -81,3 +81,6 @@ func DroppedPaths(service result.Ref, host string, paths []string, backend strin
 func Digest(facts ...any) string {
 	return fmt.Sprintf("%.4x", sha256.Sum256(fmt.Appendln(nil, facts...)))
 }
+
+// UnrecognizedIstiodCode marks the assumption of a default installation, if the input seems to have an istiod. Every report shows it.
+const UnrecognizedIstiodCode result.GapCode = "unrecognized-istiod"

@@ -1,0 +1,65 @@
+package input
+
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/complete"
+	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/internal/load/install"
+	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+)
+
+// origin describes manifests as they were before completion added pods and injection labels.
+type origin struct {
+	releases  []release.Release
+	injection placeholder.Injection
+}
+
+// originOf describes manifests that are not completed yet.
+func (o *Options) originOf(files *load.Result) *origin {
+	out := &origin{releases: files.Releases, injection: placeholder.InjectAll}
+	switch {
+	case slices.Equal(o.Inject, []string{injectAll}):
+	case len(o.Inject) > 0:
+		out.injection = placeholder.InjectNone
+	case install.Ambient(files), complete.UsesAmbient(files):
+		out.injection = placeholder.InjectWithSidecarResource
+	case complete.SayingOf(files) == complete.Told:
+		out.injection = placeholder.InjectUndeclared
+	case placeholder.IsGatewayOnly(files):
+		out.injection = placeholder.InjectWithSidecarResource
+	}
+	return out
+}
+
+// with returns the origin of an overlay. It is nil for an overlay on a cluster or snapshot.
+func (o *origin) with(overlay *load.Result) *origin {
+	if o == nil {
+		return nil
+	}
+	return &origin{releases: slices.Concat(o.releases, overlay.Releases), injection: o.injection}
+}
+
+// mayLackWorkloads reports whether the mesh comes from manifests, which can omit workloads.
+func (m *Mesh) mayLackWorkloads() bool { return m.origin != nil && !m.Snapshot.Running() }
+
+func (m *Mesh) revision() placeholder.Revision {
+	return placeholder.Revision{Snapshot: m.Snapshot, Releases: m.origin.releases}
+}
+
+// assumeSidecars adds the assumed sidecars to a mesh that is not compared with another one.
+func (o *Options) assumeSidecars(m *Mesh) {
+	if o.AssumeWorkloads && m.mayLackWorkloads() {
+		m.Snapshot = placeholder.AddSidecars(m.revision(), m.origin.injection)
+	}
+}
+
+// assumeWorkloads adds the assumed sidecars and servers to both sides. As for real workloads, the base decides on injection.
+func (c *comparison) assumeWorkloads(base, head *Mesh) {
+	if c.Idle != IdleInComparison {
+		c.assumeSidecars(head)
+	} else if base.mayLackWorkloads() && head.mayLackWorkloads() {
+		base.Snapshot, head.Snapshot = placeholder.AddWorkloads(base.revision(), head.revision(), base.origin.injection, c.observed())
+	}
+}

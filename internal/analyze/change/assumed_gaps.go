@@ -1,0 +1,194 @@
+package change
+
+import (
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
+)
+
+// assumedEffect is what one cause does to the requests of assumed sidecars, or to requests to assumed servers.
+type assumedEffect struct {
+	cause   result.Ref // zero for a setting, or if the cause is unknown
+	outcome string     // of the first and most severe request
+	blocks  bool
+	hosts   sets.Set[string]
+	clients reach.Set
+}
+
+// assumedEffects collects one effect for each cause. Such an effect proves nothing, because the workloads might not exist.
+type assumedEffects struct {
+	comparison *reach.Comparison
+	causes     map[string]result.Ref // by input ID
+	proven     sets.Set[string]      // the causes of real failures, which a user must already correct or accept
+	byCause    map[result.Ref]*assumedEffect
+	list       []*assumedEffect
+}
+
+// splitAssumed separates the findings of real workloads from those that only assumed workloads show.
+// The latter become gaps if they would fail the check, and otherwise warnings.
+func (a *Analysis) splitAssumed(comparison *reach.Comparison, findings []*finding) (proven []*finding, gaps []result.Gap) {
+	if !slices.ContainsFunc(comparison.Clients, (*reach.Client).IsAssumed) {
+		return findings, nil
+	}
+	d := a.diff()
+	effects := &assumedEffects{
+		comparison: comparison, causes: map[string]result.Ref{}, proven: sets.New[string](), byCause: map[result.Ref]*assumedEffect{},
+	}
+	for i := range d.Inputs {
+		effects.causes[d.Inputs[i].ID] = d.Inputs[i].Ref()
+	}
+	proven = slices.DeleteFunc(slices.Clone(findings), func(f *finding) bool { return f.key.isAssumed })
+	for _, f := range proven {
+		if effect.IsLost(&f.CallChange) || f.Fate == uncertain {
+			effects.proven.Insert(f.Causes...)
+		}
+	}
+	for _, f := range findings {
+		if outcome, blocks := a.assumedOutcome(&f.CallChange); f.key.isAssumed && outcome != "" {
+			effects.add(f.Causes, f.key.host, f.clients, outcome, blocks)
+		}
+	}
+	isReported := comparison == a.comparison
+	if isReported {
+		effects.addTransportProblems(d)
+	}
+	for _, e := range effects.list {
+		text, clients := effects.describe(e)
+		if e.blocks {
+			gap := effect.Unknown(unseen.RequestsCode, e.cause, "%s %s", effect.Wording(text), effect.Wording(unseen.SupplyWorkloads))
+			gap.Facts = slices.Concat(clients, sets.List(e.hosts))
+			gaps = append(gaps, gap)
+		} else if isReported {
+			d.Warnings = append(d.Warnings, result.Warning{Source: e.cause.Source, Text: text})
+		}
+	}
+	return proven, gaps
+}
+
+// assumedOutcome returns "" if the request does not get worse.
+func (a *Analysis) assumedOutcome(c *result.CallChange) (outcome string, blocks bool) {
+	matchesCondition := func() bool { return a.options.check != nil && a.options.check.Blocks(c) }
+	problem, _, _ := strings.Cut(c.After.Text, ". ") // the gap has its own next step
+	switch {
+	case c.Fate == broken:
+		return "would fail: " + problem, true
+	case c.Fate == uncertain:
+		return "might fail: " + problem, true
+	case c.Fate == passthrough:
+		return "would become passthrough traffic", false
+	case c.Rerouted() && len(c.Before.AnsweredBy) > 0:
+		return "would go to a different service", matchesCondition()
+	case c.Admitted() && matchesCondition():
+		return "would no longer be denied", true
+	}
+	return "", false
+}
+
+func (x *assumedEffects) add(causes []string, host string, clients reach.Set, outcome string, blocks bool) {
+	if len(causes) == 0 {
+		causes = []string{""}
+	}
+	for _, id := range causes {
+		added := assumedEffect{cause: x.causes[id], outcome: outcome, blocks: blocks && !x.proven.Has(id)}
+		e := x.byCause[added.cause]
+		if e == nil {
+			e = &assumedEffect{}
+			x.byCause[added.cause] = e
+			x.list = append(x.list, e)
+		}
+		if e.hosts == nil || added.blocks && !e.blocks {
+			*e = added
+			e.hosts = sets.New[string]()
+		}
+		if added.blocks || outcome == e.outcome {
+			e.hosts.Insert(host)
+			e.clients.AddAll(clients)
+		}
+	}
+}
+
+// addTransportProblems adds the result of transportProblem for each changed cluster of a sidecar.
+func (x *assumedEffects) addTransportProblems(d *result.Diff) {
+	networks := x.comparison.Networks
+	audiences := map[string]reach.Set{}
+	for i := range d.Changes {
+		c := &d.Changes[i]
+		problem := transportProblem(networks[reach.Head], c)
+		isImport := c.Kind == result.Gained &&
+			!slices.ContainsFunc(c.Inputs, func(id string) bool { return x.causes[id].Kind == "DestinationRule" })
+		if problem == "" || isImport {
+			continue
+		}
+		if _, known := audiences[c.Audience]; !known {
+			audiences[c.Audience] = x.clientsOf(d, c.Audience)
+		}
+		if !audiences[c.Audience].Empty() {
+			x.add(c.Inputs, c.Service, audiences[c.Audience], "would fail: "+problem, true)
+		}
+	}
+}
+
+// clientsOf returns the workloads in an audience.
+func (x *assumedEffects) clientsOf(d *result.Diff, audience string) (clients reach.Set) {
+	position := slices.IndexFunc(d.Audiences, func(a result.Audience) bool { return a.ID == audience })
+	groups := sets.New(d.Audiences[position].Groups...)
+	pods := sets.New[[2]string]()
+	for i := range d.Groups {
+		for _, name := range d.Groups[i].Proxies {
+			if groups.Has(d.Groups[i].ID) {
+				pods.Insert([2]string{d.Groups[i].Namespace, name})
+			}
+		}
+	}
+	for _, client := range x.comparison.Clients {
+		if pod := client.Pods[reach.Head]; client.Kind == reach.Workload && pods.Has([2]string{pod.Namespace, pod.Name}) {
+			clients.Add(client.ID)
+		}
+	}
+	return clients
+}
+
+// describe returns one sentence, and the names of all clients.
+func (x *assumedEffects) describe(e *assumedEffect) (text string, clients []string) {
+	const named = 3
+	// A finding lists the Sidecars of all its clients, but a Sidecar outside the root namespace applies only to its own.
+	isLocal := e.cause.Kind == "Sidecar" && e.cause.Namespace != x.comparison.Networks[reach.Head].Mesh.Views[0].RootNamespace
+	assumed, known := sets.New[string](), sets.New[string]()
+	for id := range e.clients.All {
+		switch client := x.comparison.Clients[id]; {
+		case isLocal && client.Sources[reach.Head].Namespace != e.cause.Namespace:
+		case client.IsAssumed():
+			assumed.Insert(unseen.For(client.Pods[reach.Head].Pod))
+		default:
+			known.Insert(client.Name())
+		}
+	}
+	var from []string
+	if known.Len() > 0 {
+		from = append(from, " from "+textui.Examples(sets.List(known), named))
+	}
+	if assumed.Len() > 0 {
+		from = append(from, " from "+unseen.Sidecars(sets.List(assumed), named))
+	}
+	var hosts, wildcards []string
+	for _, host := range sets.List(e.hosts) {
+		switch {
+		case host == traffic.Unregistered:
+			wildcards = append(wildcards, "hosts outside the mesh")
+		case unseen.IsAnyService(host, ""):
+			wildcards = append(wildcards, host)
+		default:
+			hosts = append(hosts, host)
+		}
+	}
+	text = "Requests" + strings.Join(from, " and") + " to " + textui.Examples(append(hosts, wildcards...), named) + " " + e.outcome + "."
+	return unseen.Reword(text), sets.List(assumed.Union(known))
+}

@@ -1,0 +1,165 @@
+package change
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/mesh-audit/mesh-audit/audit/envoy"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/injection"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
+)
+
+// isAssumedServer reports whether nothing in a mesh shows that a host has pods; see unseen.ServerLabel.
+func isAssumedServer(network *dataplane.Network, host string) bool {
+	key, isAssumed := inventory.AssumedBackend(network.Mesh.Snapshot, host)
+	key.Kind = "WorkloadEntry"
+	return isAssumed && snapshot.Find(network.Mesh.Snapshot.WorkloadEntries, key).Labels[unseen.ServerLabel] != ""
+}
+
+// isOfAssumedSidecar reports the pod or namespace of an assumed sidecar, which only a saved report has on its side.
+func isOfAssumedSidecar(edit result.GeneratedEdit) bool {
+	ref := edit.Ref()
+	isOneSided := edit.Base.IsZero() || edit.Head.IsZero()
+	return edit.Assumed && isOneSided && (ref.Kind == "Namespace" || ref.Kind == "Pod" && strings.HasPrefix(ref.Name, unseen.SidecarName))
+}
+
+// isAssumed reports whether only an assumed sidecar or server shows a verdict.
+func (c *classifier) isAssumed(v *verdict) bool {
+	if v.Client.IsAssumed() {
+		return true
+	}
+	isInMesh := !v.Request.Source.External && v.Request.Callout == nil
+	return isInMesh && !v.observed && isAssumedServer(c.Networks[reach.Base], dependency.ServiceHost(v.Destination.Name()))
+}
+
+// skipObservedNamespaces removes the assumed sidecars of the namespaces whose real clients are in the traffic data. Their stand-ins decide.
+func (c *classifier) skipObservedNamespaces(v *verdict) {
+	if !v.Client.IsAssumed() || c.absent == nil || len(c.absent.observedIn) == 0 {
+		return
+	}
+	var unobserved reach.Set
+	for id := range v.Clients.All {
+		if !c.absent.observedIn[c.Clients[id].Pods[reach.Head].Namespace] {
+			unobserved.Add(id)
+		}
+	}
+	v.Clients = unobserved
+}
+
+// weighAssumedWorkloads corrects the outcomes that result from what an assumed workload lacks: an identity, a proxy or its real ports.
+func (c *classifier) weighAssumedWorkloads(v *verdict) {
+	base, head := c.Networks[reach.Base], c.Networks[reach.Head]
+	if v.Request.Port == unseen.AnyPort && v.Destination.Ports == [2]*mesh.Port{} {
+		v.category = ignored
+		return
+	}
+	if !c.isAssumed(v) {
+		return
+	}
+	before, after := v.Before.Worst, v.After.Worst
+	server := base.Service(v.Destination.Namespace, v.Destination.Service)
+	switch {
+	case server != nil && server.Placeholder() && head.Service(server.Namespace, server.Name) == nil: // its release is removed
+		v.category = ignored
+	case v.Request.Port == unseen.AnyPort && after.Outcome.Reason == dataplane.BlockedByNetworkPolicy:
+		v.category = ignored
+	case v.Before.AlwaysFails() && isDenied(before):
+		if base.Doubt(before).Identity && v.After.AlwaysFails() && stopsEarlier(before, after) {
+			v.category = broken
+		}
+	case v.category == passthrough && expectsMutualTLS(head, dependency.ServiceHost(v.Destination.Name())):
+		outcome := describeOutcome(&v.After)
+		outcome.Works = false
+		outcome.Text = lostMutualTLS
+		v.category = broken
+		v.after = &outcome
+	}
+}
+
+const lostMutualTLS = "the client no longer uses mutual TLS, which a policy of the server can require"
+
+// expectsMutualTLS reports whether STRICT mode or an AuthorizationPolicy can apply to the unknown pods of a host.
+func expectsMutualTLS(network *dataplane.Network, host string) bool {
+	snap := network.Mesh.Snapshot
+	key, isAssumed := inventory.AssumedBackend(snap, host)
+	svc := network.Service(key.Namespace, key.Name)
+	if !isAssumed || svc == nil || !mayBeInMesh(network, key.Namespace) {
+		return false
+	}
+	view := network.Mesh.Views[0]
+	mightApply := func(namespace string, selector map[string]string) bool {
+		for label, value := range selector {
+			if own, isKnown := svc.Spec.Selector[label]; isKnown && own != value {
+				return false
+			}
+		}
+		return namespace == key.Namespace || namespace == view.RootNamespace && len(selector) == 0
+	}
+	for i := range snap.AuthorizationPolicies {
+		p := &snap.AuthorizationPolicies[i]
+		if p.Spec.GetTargetRef() == nil && len(p.Spec.GetTargetRefs()) == 0 && mightApply(p.Namespace, p.Spec.GetSelector().GetMatchLabels()) {
+			return true
+		}
+	}
+	for i := range snap.PeerAuthentications {
+		p := &snap.PeerAuthentications[i]
+		selector := p.Spec.GetSelector().GetMatchLabels()
+		if !mightApply(p.Namespace, selector) {
+			continue
+		}
+		podLabels := mesh.LabelsOf(labels.Merge(svc.Spec.Selector, selector))
+		for _, port := range append(slices.Collect(maps.Keys(p.Spec.GetPortLevelMtls())), 0) {
+			if view.MTLSMode(key.Namespace, podLabels, int(port)) == mesh.MTLSStrict {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// mayBeInMesh reports whether the unknown pods of a namespace can have a proxy.
+func mayBeInMesh(network *dataplane.Network, namespace string) bool {
+	snap := network.Mesh.Snapshot
+	if !network.Inventory().Declares(namespace) {
+		return namespace != network.Mesh.Views[0].RootNamespace && namespace != metav1.NamespaceSystem
+	}
+	ns := snapshot.Find(snap.Namespaces, snapshot.Key{Kind: "Namespace", Name: namespace})
+	hasAssumedSidecar := snapshot.Find(snap.Pods, snapshot.Key{Kind: "Pod", Namespace: namespace, Name: unseen.SidecarName}) != nil
+	return hasAssumedSidecar || ns != nil && (injection.Requested(ns.Labels) || snapshot.RequestsAmbient(ns.Labels, nil))
+}
+
+// transportProblem describes a change to a cluster's TLS mode that the unknown pods of its Service might reject.
+// No trace shows that, because a placeholder has no proxy. It returns "" for any other change.
+func transportProblem(head *dataplane.Network, c *result.Change) string {
+	isNewSubset := c.Kind == result.Gained && envoy.ParseClusterName(c.Resource).Subset != ""
+	if c.Type != "cds" || len(c.After) != 1 || len(c.Before) != 1 && !isNewSubset {
+		return ""
+	}
+	key, isAssumed := inventory.AssumedBackend(head.Mesh.Snapshot, c.Service)
+	if !isAssumed || !isNewSubset && c.Before[0].TLS == c.After[0].TLS {
+		return ""
+	}
+	switch c.After[0].TLS {
+	case "plaintext", "tls":
+		if expectsMutualTLS(head, c.Service) {
+			return lostMutualTLS
+		}
+	case "mutual":
+		isDisabled := head.Mesh.Views[0].MTLSMode(key.Namespace, mesh.LabelsOf(nil), 0) == mesh.MTLSDisable
+		if isDisabled || head.Inventory().Declares(key.Namespace) && !mayBeInMesh(head, key.Namespace) {
+			return "the client starts to use mutual TLS, which the server's namespace does not enable"
+		}
+	}
+	return ""
+}

@@ -1,0 +1,165 @@
+package verdict
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+)
+
+var (
+	strictMesh           = meshtest.Object("PeerAuthentication", "istio-system/default", "mtls: {mode: STRICT}")
+	registryOnly         = meshtest.MeshConfig("outboundTrafficPolicy: {mode: REGISTRY_ONLY}")
+	unrelatedApplication = meshtest.Namespaces("tools") + meshtest.Workload{Name: "tools/dashboard"}.String()
+)
+
+func compareTexts(t testing.TB, base, head, failOn string) *result.Diff {
+	t.Helper()
+	files{"old.yaml": base, "new.yaml": head}.write(t)
+	r := settings.Request{NoFile: true}
+	r.Sides.Base = "old.yaml"
+	r.Sides.Head = "new.yaml"
+	r.FailOn = strings.Fields(failOn)
+	outcome, err := runPlan(t, r, PlanOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return outcome.Checks[0].Report
+}
+
+// The expected results follow "Namespaces without workloads" in docs/verdicts.md.
+func TestAssumedWorkloads(t *testing.T) {
+	t.Chdir(t.TempDir())
+	object := meshtest.Object
+	imports := func(hosts string, more ...string) string {
+		return object("Sidecar", "shop/default", append(more, "egress: [{hosts: ["+hosts+"]}]")...)
+	}
+	onPort := func(port int, host string) string {
+		return object("Sidecar", "shop/default", fmt.Sprintf("egress: [{port: {number: %d, name: a, protocol: HTTP}, hosts: [%s]}]", port, host))
+	}
+	entry := func(exportTo string) string {
+		return object("ServiceEntry", "billing/cards", "hosts: [cards.example], resolution: DNS, exportTo: ["+exportTo+"]",
+			"ports: [{number: 443, name: tls, protocol: TLS}]")
+	}
+	rule := func(spec string) string {
+		return object("DestinationRule", "billing/api", "host: api, exportTo: [., shop]", spec)
+	}
+	route := func(http string) string {
+		return object("VirtualService", "billing/api", "hosts: [api], exportTo: [., shop], http: ["+http+"]")
+	}
+	const (
+		toAPI, toOther = "{route: [{destination: {host: api}}]}", "{route: [{destination: {host: other}}]}"
+		abort          = "fault: {abort: {httpStatus: 503, percentage: {value: 100}}}, route: [{destination: {host: api}}]"
+		selector       = "workloadSelector: {labels: {app: web}}"
+		apiHost        = "billing/api.billing.svc.cluster.local"
+	)
+	var (
+		narrow, wide = imports("./*"), imports("./*, billing/*")
+		namespaces   = meshtest.Namespaces("shop", "billing")
+		disabled     = strings.Replace(namespaces, "enabled", "disabled", 1)
+		services     = object("Service", "billing/api", "selector: {app: api}, ports: [{name: http, port: 80}]") +
+			object("Service", "billing/other", "selector: {app: other}, ports: [{name: http, port: 80}]")
+		allowWeb = object("AuthorizationPolicy", "billing/web", "rules: [{from: [{source: {principals: [cluster.local/ns/shop/sa/web]}}]}]")
+		server   = namespaces + services + meshtest.Workload{Name: "billing/api"}.String()
+		gateway  = object("Gateway", "shop/public", "selector: {istio: ingressgateway}",
+			"servers: [{port: {number: 80, name: http, protocol: HTTP}, hosts: [shop.example]}]")
+	)
+	for name, c := range map[string]struct{ common, base, head, failOn, want string }{
+		"new import is a difference":  {"", narrow, wide, "", "failed"},
+		"new import breaks nothing":   {registryOnly, narrow, wide, "lost,unreachable,rerouted,admitted,finding,unsafe-order", "passed"},
+		"reordered imports":           {"", wide, imports("billing/*, ./*"), "", "passed"},
+		"lost import":                 {registryOnly, wide, narrow, "lost", "incomplete"},
+		"lost import of a workload":   {registryOnly, imports("billing/*", selector), imports("./*", selector), "lost", "incomplete"},
+		"lost import with a Gateway":  {registryOnly + gateway, wide, narrow, "lost", "incomplete"},
+		"passthrough":                 {"", wide, narrow, "lost", "passed"},
+		"passthrough to STRICT":       {strictMesh, wide, narrow, "lost", "incomplete"},
+		"passthrough to a policy":     {allowWeb, wide, narrow, "lost", "incomplete"},
+		"identity for a real server":  {server + allowWeb, wide, narrow, "lost", "incomplete"},
+		"egress port":                 {registryOnly, onPort(8080, "billing/*"), onPort(9090, "billing/*"), "lost", "incomplete"},
+		"egress port of a host":       {registryOnly, onPort(8080, apiHost), onPort(9090, apiHost), "lost", "incomplete"},
+		"egress port of a backend":    {registryOnly + route(toAPI), onPort(8080, apiHost), onPort(9090, apiHost), "lost", "incomplete"},
+		"lost export":                 {registryOnly, entry("., shop"), entry("."), "lost", "incomplete"},
+		"new export":                  {registryOnly, entry("."), entry("., shop"), "lost,bytes>1MB", "passed"},
+		"growth":                      {"", entry("."), entry("., shop"), "bytes>100B", "incomplete"},
+		"gained":                      {"", entry("."), entry("., shop"), "gained", "incomplete"},
+		"any":                         {"", entry("."), entry("., shop"), "any", "failed"},
+		"saving":                      {"", entry("., shop"), entry("."), "istiod>1B,memory>1B", "passed"},
+		"plaintext":                   {"", rule(""), rule("trafficPolicy: {tls: {mode: DISABLE}}"), "lost", "passed"},
+		"plaintext to STRICT":         {strictMesh, rule(""), rule("trafficPolicy: {tls: {mode: DISABLE}}"), "lost", "incomplete"},
+		"explicit mutual TLS":         {strictMesh, rule(""), rule("trafficPolicy: {tls: {mode: ISTIO_MUTUAL}}"), "lost", "passed"},
+		"new route":                   {namespaces, "", route(toAPI), "lost,unreachable", "passed"},
+		"new route aborts":            {namespaces, "", route("{" + abort + "}"), "lost", "incomplete"},
+		"route aborts for one client": {"", route(toAPI), route("{match: [{sourceLabels: {a: b}}], " + abort + "}, " + toAPI), "lost", "incomplete"},
+		"other backend":               {services, route(toAPI), route(toOther), "lost", "passed"},
+		"other backend, rerouted":     {services, route(toAPI), route(toOther), "rerouted", "incomplete"},
+		"deleted Service":             {namespaces, services, "", "lost", "incomplete"},
+		"new Service":                 {namespaces, "", services, "lost,unreachable", "passed"},
+		"new policy":                  {narrow, "", object("AuthorizationPolicy", "shop/deny"), "lost", "incomplete"},
+		"new ingress listener": {
+			"", narrow, imports("./*", "ingress: [{port: {number: 81, name: a, protocol: HTTP}, defaultEndpoint: '127.0.0.1:1'}]"),
+			"lost", "incomplete",
+		},
+		"injection is turned off": {narrow, namespaces, disabled, "lost", "incomplete"},
+		"namespace without mesh":  {registryOnly + disabled, wide, narrow, "lost", "passed"},
+		"namespace is removed":    {registryOnly, meshtest.Namespaces("billing") + entry("."), "", "lost", "passed"},
+	} {
+		for suffix, rest := range map[string]string{"": "", ", beside an application": unrelatedApplication} {
+			d := compareTexts(t, c.common+c.base+rest, c.common+c.head+rest, c.failOn)
+			if string(d.Result) != c.want {
+				t.Errorf("%s%s: %s, want %s: %+v", name, suffix, d.Result, c.want, d.Gates)
+			}
+			if d.Summary.Idle+d.Summary.IdleChanged > 0 {
+				t.Errorf("%s%s: assumed sidecars count as idle workloads", name, suffix)
+			}
+		}
+	}
+	for name, c := range map[string]struct{ head, failOn string }{
+		"Gateway without pods": {narrow + gateway, "lost"},
+		"total size":           {wide, "istiod>1MB"},
+		"memory":               {wide, "memory>50%"},
+	} {
+		checkSummary(t, name, string(compareTexts(t, narrow, c.head, c.failOn).Result), "incomplete")
+	}
+}
+
+// A Sidecar in another namespace does not change what istiod sends to a proxy.
+func TestAssumedServersAddToNoTotal(t *testing.T) {
+	t.Chdir(t.TempDir())
+	sidecar := meshtest.Object("Sidecar", "billing/default", "egress: [{hosts: [./*, data/*]}]")
+	alone := compareTexts(t, shop, shop+harmless, "").Summary
+	beside := compareTexts(t, shop+sidecar, shop+sidecar+harmless, "").Summary
+	if beside.AssumedSidecars != 1 || beside.Istiod != alone.Istiod || beside.Proxies != alone.Proxies {
+		t.Errorf("with an assumed sidecar: %+v\nwithout: %+v", beside, alone)
+	}
+}
+
+// BenchmarkWithoutWorkloads compares the time of diff for 1,000 services in 500 namespaces, without and with their workloads.
+// Run it with -cpu 1.
+func BenchmarkWithoutWorkloads(b *testing.B) {
+	b.Chdir(b.TempDir())
+	var resources, workloads strings.Builder
+	for i := range 500 {
+		ns := fmt.Sprint("team", i)
+		resources.WriteString(meshtest.Namespaces(ns))
+		if i%2 == 0 {
+			resources.WriteString(meshtest.Object("Sidecar", ns+"/default", "egress: [{hosts: [./*, team1/*]}]"))
+		}
+		for _, app := range []string{"web", "api"} {
+			resources.WriteString(meshtest.Object("Service", ns+"/"+app, "selector: {app: "+app+"}, ports: [{name: http, port: 80}]"))
+			workloads.WriteString(meshtest.Workload{Name: ns + "/" + app}.String())
+		}
+	}
+	var elapsed [2]time.Duration
+	for b.Loop() {
+		for i, base := range []string{resources.String(), resources.String() + workloads.String()} {
+			start := time.Now()
+			compareTexts(b, registryOnly+base, registryOnly+strings.Replace(base, "team1/*", "team2/*", 1), "lost")
+			elapsed[i] += time.Since(start)
+		}
+	}
+	b.ReportMetric(float64(elapsed[0])/float64(elapsed[1]), "without/with")
+}

@@ -1,0 +1,61 @@
+package placeholder
+
+import (
+	"encoding/json"
+	"slices"
+
+	networking "istio.io/api/networking/v1alpha3"
+	typev1beta1 "istio.io/api/type/v1beta1"
+	k8snetworkingv1 "k8s.io/api/networking/v1"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+)
+
+// policy is a resource that applies to workloads by selector and can block their requests.
+type policy struct {
+	ref      result.Ref
+	selector map[string]string
+	spec     any
+}
+
+func (x *index) addPolicy(ref result.Ref, selector map[string]string, spec any) {
+	x.policies = append(x.policies, policy{ref, selector, spec})
+}
+
+// content returns the spec as JSON.
+func (p *policy) content() string {
+	text, _ := json.Marshal(p.spec) // it was decoded from JSON
+	return string(text)
+}
+
+// addSidecarIngress omits the egress listeners, whose effect an assumed sidecar shows.
+func (x *index) addSidecarIngress(ref result.Ref, spec *networking.Sidecar) {
+	if len(spec.GetIngress()) > 0 {
+		inbound := &networking.Sidecar{WorkloadSelector: spec.GetWorkloadSelector(), Ingress: spec.GetIngress()}
+		x.addPolicy(ref, spec.GetWorkloadSelector().GetLabels(), inbound)
+	}
+}
+
+func (x *index) addNetworkPolicy(ref result.Ref, spec *k8snetworkingv1.NetworkPolicySpec) {
+	if len(spec.PolicyTypes) > 0 && !slices.Contains(spec.PolicyTypes, k8snetworkingv1.PolicyTypeIngress) {
+		return
+	}
+	selector := union(spec.PodSelector.MatchLabels)
+	for _, expression := range spec.PodSelector.MatchExpressions {
+		selector[expression.String()] = "" // no known workload matches, so the policy might select unknown pods
+	}
+	x.addPolicy(ref, selector, []any{spec.PodSelector, spec.Ingress})
+}
+
+type targetedPolicy interface {
+	GetSelector() *typev1beta1.WorkloadSelector
+	GetTargetRef() *typev1beta1.PolicyTargetReference
+	GetTargetRefs() []*typev1beta1.PolicyTargetReference
+}
+
+// addUntargetedPolicy skips a policy that is attached to a gateway or waypoint.
+func (x *index) addUntargetedPolicy(ref result.Ref, spec targetedPolicy) {
+	if spec.GetTargetRef() == nil && len(spec.GetTargetRefs()) == 0 {
+		x.addPolicy(ref, spec.GetSelector().GetMatchLabels(), spec)
+	}
+}

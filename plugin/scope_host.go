@@ -1,0 +1,120 @@
+package plugin
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/input"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/report"
+)
+
+// isServiceEntryType accepts the names that kubectl does.
+func isServiceEntryType(typed string) bool {
+	kind, _, _ := strings.Cut(strings.ToLower(typed), ".")
+	return slices.Contains([]string{"se", "serviceentry", "serviceentries"}, kind)
+}
+
+// hostsNamedBy returns the hosts that an argument of scope names, directly or by their ServiceEntry.
+func hostsNamedBy(g *global, snap *snapshot.Snapshot, argument string) ([]string, error) {
+	parts := strings.Split(argument, "/")
+	name, namespace := parts[len(parts)-1], g.selectedNamespace()
+	qualifiers := slices.DeleteFunc(slices.Clone(parts[:len(parts)-1]), isServiceEntryType)
+	hasType := len(qualifiers) < len(parts)-1
+	if len(qualifiers) > 0 {
+		namespace = qualifiers[0]
+	}
+	var hosts, namespaces, known []string
+	for i := range snap.ServiceEntries {
+		entry := &snap.ServiceEntries[i]
+		known = append(known, entry.Namespace+"/"+entry.Name)
+		if entry.Name == name && (namespace == "" || entry.Namespace == namespace) {
+			hosts = entry.Spec.GetHosts()
+			namespaces = append(namespaces, entry.Namespace)
+		}
+	}
+	switch {
+	case len(namespaces) > 1:
+		return nil, (&selection{asked: argument}).ambiguous(namespaces)
+	case len(hosts) == 0 && hasType:
+		return nil, usageError("there is no ServiceEntry %s%s%s", name, inNamespace(namespace), didYouMean(name, known))
+	case len(hosts) == 0 && len(parts) == 1 && strings.Contains(name, "."):
+		return []string{name}, nil
+	}
+	return hosts, nil
+}
+
+// reportNamedHosts handles an argument that names no proxy. It returns notFound unless the argument names a host.
+func (o *scopeOptions) reportNamedHosts(g *global, in *input.Mesh, notFound error) error {
+	hosts, err := hostsNamedBy(g, in.Snapshot, o.selection.asked)
+	if err != nil {
+		return err
+	}
+	if len(hosts) == 0 || o.host != "" {
+		return notFound
+	}
+	_, err = findHost(g, audit.Open(in.Snapshot), hosts[0])
+	if err != nil && hosts[0] == o.selection.asked {
+		return notFound
+	}
+	hasProxyFlags := o.xdsType != "" || o.by != "proxy" || o.resources || o.server.target != "" || o.output == "html" || o.output == "name"
+	if hasProxyFlags || len(hosts) > 1 && (o.output == "json" || o.output == "yaml") {
+		return usageError("%s is not a proxy. Use --host with %s", o.selection.asked, strings.Join(hosts, " or "))
+	}
+	// -n has located the resource, whose receivers can be in any namespace.
+	selected := audit.Selection{Labels: o.selection.Labels}
+	return hostQuestion{hosts: hosts, selected: selected, output: o.output, seen: o.seen, table: o.tableOptions(g, in.Snapshot)}.answer(g, in)
+}
+
+// hostQuestion asks which proxies receive some hosts, and why.
+type hostQuestion struct {
+	hosts    []string
+	selected audit.Selection
+	output   string
+	seen     *traffic.Seen // can be nil
+	table    report.ScopeOptions
+}
+
+func (q hostQuestion) answer(g *global, in *input.Mesh) error {
+	write, isData := map[string]func(io.Writer, any) error{"json": report.DocumentJSON, "yaml": report.DocumentYAML}[q.output]
+	bar := g.newProgress()
+	computed, err := audit.Compute(in.Snapshot, audit.Options{
+		Select: q.selected, Costs: !isData, Brief: true, BriefReasons: true,
+		Progress: func(done, total int) { bar.printf("computing configuration: %d of %d proxies", done, total) },
+	})
+	bar.done()
+	if err != nil {
+		return unreadError(err)
+	}
+	a := computed.Audit
+	a.Diagnostics = in.Diagnostics
+	dependencies := dependency.New(computed.Mesh(), q.seen)
+	var reports []*result.HostReport
+	for _, host := range q.hosts {
+		h, err := findHost(g, computed.Mesh(), host)
+		if err != nil {
+			return err
+		}
+		computed.AddHostCosts(h)
+		h.Need = dependencies.HostNeed(h)
+		reports = append(reports, h)
+	}
+	if isData {
+		sayUnread(g, a)
+		result.RenameCluster("", computed.Mesh().LocalName(), reports[0])
+		err = write(g.streams.Out, reports[0])
+	} else {
+		err = report.ScopeOfHosts(g.streams.Out, a, reports, q.table)
+	}
+	if err != nil {
+		return unreadError(fmt.Errorf("cannot write the report: %w", err))
+	}
+	return exitFor(gate.Mesh(false, a.Diagnostics, a.Gaps))
+}

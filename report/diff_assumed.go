@@ -1,0 +1,60 @@
+package report
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
+)
+
+// assumedSizes has one line for each size change of the assumed sidecars, the largest first.
+func (v *diffView) assumedSizes(named int) (lines []string) {
+	groups := slices.DeleteFunc(slices.Clone(v.Groups), func(g result.DiffGroup) bool { return g.AssumedFor == "" })
+	magnitude := func(g result.DiffGroup) int64 { return max(g.Growth().Delta(), -g.Growth().Delta()) }
+	slices.SortStableFunc(groups, func(x, y result.DiffGroup) int { return cmp.Compare(magnitude(y), magnitude(x)) })
+	for _, alike := range groupBy(groups, func(g result.DiffGroup) string { return signed(g.Growth().Delta()) }) {
+		places := mapped(alike, func(g result.DiffGroup) string { return g.AssumedFor })
+		lines = append(lines, signed(alike[0].Growth().Delta())+" for "+unseen.Sidecars(places, named))
+	}
+	return lines
+}
+
+// sizeHeading summarizes the size change of the real proxies or, if none of them changes, that of the assumed sidecars.
+func (v *diffView) sizeHeading() string {
+	if v.Summary.AssumedChanged == 0 || v.Summary.AssumedChanged < len(v.Groups) || v.Summary.Istiod.Delta() != 0 {
+		return sizeHeading(v.Summary)
+	}
+	deltas := mapped(v.Groups, func(g result.DiffGroup) int64 { return g.Growth().Delta() })
+	return "Proxy configuration: " + span(slices.Min(deltas), slices.Max(deltas), signed) + " per assumed sidecar"
+}
+
+// assumedSizes omits a size that the heading already has.
+func (w *diffWriter) assumedSizes(p *textui.Printer) {
+	lines := w.view.assumedSizes(limit(w.o.All, diffWorkloads))
+	if len(lines) > 1 || w.view.Summary.AssumedChanged < len(w.view.Groups) {
+		printFirst(p, lines, w.o.All, diffLines, p.Text)
+	}
+}
+
+// assumedCount is the headline's statement about the assumed sidecars.
+func assumedCount(s result.DiffSummary) string {
+	sidecars := count(s.AssumedSidecars, "assumed sidecar", "assumed sidecars")
+	if s.AssumedChanged == 0 {
+		return "no difference for " + sidecars
+	}
+	return withCommas(s.AssumedChanged) + " of " + sidecars + " " + verb(s.AssumedChanged, "changes", "change")
+}
+
+// lacksOnlyWorkloads reports whether a condition on configuration matches only for assumed sidecars. That cannot be accepted.
+func (v *diffView) lacksOnlyWorkloads() bool {
+	isAcceptable := func(g result.Gap) bool { return g.Blocking() && g.Code != undecidedCode }
+	return v.Summary.AssumedChanged > 0 && !slices.ContainsFunc(v.Gaps, isAcceptable) && !result.LeftOut(v.Diagnostics) &&
+		len(v.unknown())+v.hostsOf(hasFate(result.CallUnjudged)) == 0
+}
+
+// failsOnlyIfAssumed reports whether the requests of assumed workloads are the most severe result.
+func (v *diffView) failsOnlyIfAssumed() bool {
+	return !v.endangersRequests() && slices.ContainsFunc(v.Gaps, func(g result.Gap) bool { return g.Code == unseen.RequestsCode })
+}
