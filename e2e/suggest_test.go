@@ -74,7 +74,7 @@ func (c *cluster) grantPrintedRoles(t *testing.T, kubeconfig, user string) {
 	awaitAuthorizer(t, c, user, &last.Rules[len(last.Rules)-1], last.Namespace)
 }
 
-// followREADME runs the README's first commands with only the printed roles, and compares the saving with what istiod sends.
+// followREADME runs the README's cluster commands with only the printed roles, and compares the saving with what istiod sends.
 func (m *monitoredCluster) followREADME(t *testing.T, r *rollout, dir string) {
 	user, err := m.addUser("sre")
 	must(t, err)
@@ -114,11 +114,11 @@ func (m *monitoredCluster) followREADME(t *testing.T, r *rollout, dir string) {
 	}
 }
 
-// runREADME runs the README's first commands, which must succeed, and returns the output of --update.
+// runREADME runs the README's cluster commands, which must succeed, and returns the output of --update.
 func (m *monitoredCluster) runREADME(t *testing.T, user, dir string) (summary string) {
 	readme, err := os.ReadFile(filepath.Join(root, "README.md"))
 	must(t, err)
-	for line := range strings.Lines(string(regexp.MustCompile("(?s)```sh\n(.*?)```").FindSubmatch(readme)[1])) {
+	for line := range strings.Lines(string(regexp.MustCompile("(?s)```sh\n(kubectl.*?)```").FindSubmatch(readme)[1])) {
 		line, _, _ = strings.Cut(line, "#")
 		args := strings.Fields(line)[1:]
 		kubeconfig := user
