@@ -32,6 +32,7 @@ type evidence func(*pairView, *found) []object
 
 // chooseEvidence lists the kinds of evidence in order of precedence. contentEvidence depends only on what is added or removed.
 func (c *comparer) chooseEvidence() {
+	c.filterPolicies = indexFilterPolicies(c.out.Inputs)
 	c.contentEvidence = []evidence{c.partEvidence}
 	if slices.ContainsFunc(c.out.Inputs, func(in result.Input) bool { return !isSidecar(in) }) {
 		c.contentEvidence = append(c.contentEvidence, c.serviceEvidence, c.deployerEvidence)
@@ -53,7 +54,7 @@ func (c *comparer) causes(x *pairView, f *found) []int {
 	}
 	for _, tier := range c.evidence {
 		if out := c.changed(tier(x, f)); len(out) > 0 {
-			return out
+			return c.withFilterPolicies(x, f, out)
 		}
 	}
 	for _, may := range []func(*pairView, *found, *result.Input) bool{c.policyMay, c.workloadMay, c.meshMay, c.namespaceMay} {

@@ -131,6 +131,8 @@ type comparer struct {
 	narrowed map[scopePair]*narrowing
 
 	evidence, contentEvidence []evidence // see chooseEvidence
+
+	filterPolicies map[string][]int // see indexFilterPolicies
 }
 
 // entry is a change with the pairs of groups that it is for.

@@ -116,7 +116,9 @@ func (c *comparer) orderedItems(n *narrowing) (changes []*found) {
 		}
 	}
 	for _, f := range n.others {
-		causes = append(causes, f.Inputs)
+		if !changesOnlyFilters(f) { // the same destinations need no order
+			causes = append(causes, f.Inputs)
+		}
 	}
 	causes = slices.DeleteFunc(causes, func(inputs []string) bool { return slices.Equal(inputs, n.sidecars.inputs) })
 	causes = slices.CompactFunc(causes, slices.Equal)
