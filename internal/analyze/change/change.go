@@ -297,6 +297,7 @@ func (a *Analysis) compare(
 		return nil, nil, err
 	}
 	if comparison == a.comparison {
+		c.noteEndedCallsOfAbsentClients()
 		a.diff().Warnings = slices.Concat(a.diff().Warnings, c.warnings, c.trafficWarnings())
 	}
 	findings := found.findings()

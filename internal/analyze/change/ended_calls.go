@@ -2,9 +2,11 @@ package change
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 )
@@ -15,13 +17,20 @@ type endedCalls struct {
 	affected map[string]bool                // by description
 }
 
+func (e *endedCalls) add(call traffic.EndedCall) {
+	if e.affected == nil {
+		e.affected = map[string]bool{}
+	}
+	e.affected[fmt.Sprintf("%s to %s (last seen on %s)", call.Client, call.Host, call.LastDay.Format(time.DateOnly))] = true
+}
+
 // noteEndedCalls records the earlier use of a potential failure.
 func (c *classifier) noteEndedCalls(v *verdict) {
 	if len(c.traffic.EndedCalls()) == 0 {
 		return
 	}
 	if c.ended.byHost == nil {
-		c.ended = endedCalls{map[string][]traffic.EndedCall{}, map[string]bool{}}
+		c.ended.byHost = map[string][]traffic.EndedCall{}
 		for _, call := range c.traffic.EndedCalls() {
 			host := naming.ShortName(call.Host)
 			c.ended.byHost[host] = append(c.ended.byHost[host], call)
@@ -35,8 +44,28 @@ func (c *classifier) noteEndedCalls(v *verdict) {
 			clients := c.byWorkload[call.Client]
 			isRetired := len(clients) == 0
 			if v.Clients.Overlaps(reach.SetOf(clients...)) || isRetired && isRemoved {
-				c.ended.affected[fmt.Sprintf("%s to %s (last seen on %s)", call.Client, call.Host, call.LastDay.Format(time.DateOnly))] = true
+				c.ended.add(call)
 			}
+		}
+	}
+}
+
+// noteEndedCallsOfAbsentClients covers the namespaces whose workloads the input lacks. Elsewhere, an absent client is retired.
+func (c *classifier) noteEndedCallsOfAbsentClients() {
+	if c.standIns == nil || len(c.traffic.EndedCalls()) == 0 {
+		return
+	}
+	lacksWorkloads := map[string]bool{}
+	for _, client := range c.Clients {
+		if client.IsAssumed() {
+			lacksWorkloads[client.Sources[reach.Head].Namespace] = true
+		}
+	}
+	for _, call := range c.traffic.EndedCalls() {
+		namespace, name, _ := strings.Cut(call.Client, "/")
+		isAbsent := lacksWorkloads[namespace] && len(c.byWorkload[call.Client]) == 0
+		if isAbsent && c.standIns.losesRequests(dependency.Client{Namespace: namespace, Name: name}, call.Host) {
+			c.ended.add(call)
 		}
 	}
 }
