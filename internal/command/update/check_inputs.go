@@ -144,6 +144,7 @@ func (e *Environment) chartsStep(job setup.Job) string {
 	if !job.Downloads {
 		text += "Let it download them with --allow-network=known. "
 	}
-	return text + "If it cannot download them, commit the chart archives or a snapshot of the cluster, and set chart-dir or on " +
+	return text + "Without them, it assumes those workloads. If it then fails, " +
+		"commit the chart archives or a snapshot of the cluster, and set chart-dir or on " +
 		e.describeSettings() + ". Merge that edit before this change."
 }
