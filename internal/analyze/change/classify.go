@@ -220,7 +220,7 @@ func (*classifier) compareOutcomes(v *verdict) {
 		v.category, v.after = uncertain, &outcome
 	case increased(after.Shares[dataplane.Unknown], before.Shares[dataplane.Unknown]) && len(before.Backends) == 0:
 		// There is no earlier routing to compare with.
-	case increased(before.Shares[dataplane.LeftMesh], after.Shares[dataplane.LeftMesh]):
+	case increased(before.Passthrough(), after.Passthrough()):
 		v.category = passthrough
 	case movesOutsideInput(before, after):
 		v.category = uncertain

@@ -171,6 +171,8 @@ var closeReasons = map[dataplane.Reason]string{
 
 func problemText(o *dataplane.Outcome) string {
 	switch {
+	case o.LeavesMeshIfResolved:
+		return "passthrough (no mesh routing or mTLS), if the host resolves"
 	case o.Disposition() == dataplane.Unknown:
 		return "depends on " + o.Details
 	case o.Disposition() == dataplane.LeftMesh:

@@ -95,7 +95,7 @@ func (*classifier) skipExpectedRerouting(v *verdict) {
 	}
 	pods, before, after := v.Client.Pods, v.Before.Worst.Last().Flow.At, v.After.Worst.Last().Flow.At
 	injected := v.Client.Kind == reach.Workload && pods[reach.Base].InMesh() != pods[reach.Head].InMesh()
-	imported := increased(v.After.Shares[dataplane.LeftMesh], v.Before.Shares[dataplane.LeftMesh]) &&
+	imported := increased(v.After.Passthrough(), v.Before.Passthrough()) &&
 		before != nil && after != nil && workloadName(before) == workloadName(after)
 	if injected || imported || v.Client.Kind == reach.NamedPrincipal {
 		v.category = ignored

@@ -46,7 +46,7 @@ func failsMore(base, other *reach.Summary) bool {
 }
 
 func failsOrLeavesMesh(base, other *reach.Summary) bool {
-	return failsMore(base, other) || increased(base.Shares[dataplane.LeftMesh], other.Shares[dataplane.LeftMesh])
+	return failsMore(base, other) || increased(base.Passthrough(), other.Passthrough())
 }
 
 // isRerouted is false for a request that fails instead, so that a route and the subset that it needs are causes together.

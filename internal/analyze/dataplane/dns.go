@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
 // dnsHop resolves the host of a request as the client's pod does. Names outside the cluster are
@@ -167,7 +168,7 @@ func (n *Network) lookup(client *Pod, host string, port int) Answer {
 		address = ExternalAddress
 	}
 	answer := Answer{Records: recordFor(address), Object: registered.Ref, Registered: registered}
-	if _, domain := cutLastLabel(host); meshOnlyDomains[domain] && !proxy.AnswersDNS() {
+	if hasMeshOnlyDomain(host) && !proxy.AnswersDNS() {
 		answer.doubt = DNSProxyRequired
 	}
 	return answer
@@ -175,6 +176,14 @@ func (n *Network) lookup(client *Pod, host string, port int) Answer {
 
 // meshOnlyDomains are top-level domains of ServiceEntry hosts that DNS servers do not normally know.
 var meshOnlyDomains = map[string]bool{"invalid": true, "mesh": true, "istio": true}
+
+// hasMeshOnlyDomain is false for the placeholder of a variable, such as var-domain.invalid, which replaces a real domain.
+func hasMeshOnlyDomain(host string) bool {
+	rest, domain := cutLastLabel(host)
+	_, label := cutLastLabel(rest)
+	isPlaceholder := domain == "invalid" && snapshot.HasVariable(label)
+	return meshOnlyDomains[domain] && !isPlaceholder
+}
 
 func literalAddress(host string) netip.Addr {
 	if host == "localhost" {

@@ -203,6 +203,8 @@ type Outcome struct {
 	ContainerPort int
 	// DeniedByZtunnel marks a denial by the destination's ztunnel. Details is then a message for users.
 	DeniedByZtunnel bool
+	// LeavesMeshIfResolved marks passthrough traffic whose outcome is unknown because its host might not resolve.
+	LeavesMeshIfResolved bool
 }
 
 // Disposition returns the general result, given that the model's assumptions are true.

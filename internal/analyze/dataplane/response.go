@@ -31,6 +31,7 @@ func (n *Network) clientOutcome(steps []*Step) Outcome {
 	}
 	for _, step := range steps {
 		if step.doubt != "" && outcome.Succeeded() {
+			outcome.LeavesMeshIfResolved = step.doubt == DNSProxyRequired && outcome.Fate == LeftMesh
 			outcome.Fate, outcome.Reason, outcome.Details = Unknown, step.doubt, outcomes[step.doubt].message
 		}
 	}

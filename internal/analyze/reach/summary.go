@@ -134,6 +134,17 @@ func (s *Summary) Equal(other *Summary) bool {
 		slices.Equal(s.Filters, other.Filters) && slices.Equal(s.Limits, other.Limits)
 }
 
+// Passthrough returns the share of requests that leave the mesh, provided that their host resolves.
+func (s *Summary) Passthrough() float64 {
+	share := s.Shares[dataplane.LeftMesh]
+	for i := range s.Paths {
+		if s.Paths[i].Outcome.LeavesMeshIfResolved {
+			share += s.Paths[i].Share
+		}
+	}
+	return share
+}
+
 // CompareShares is like cmp.Compare, but ignores rounding errors.
 func CompareShares(a, b float64) int {
 	if math.Abs(a-b) < Epsilon {
