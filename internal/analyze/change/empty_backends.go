@@ -106,9 +106,9 @@ func (a *Analysis) addHiddenFailures(trial *reach.Comparison, findings []*findin
 			}
 		}
 		condition := empty[host].condition
-		// Only a route shows that an idle Service or port is still needed. Only a known client depends on the route to a broken one.
-		isCleanup := f.After.Reason == dataplane.NoSuchHost || f.After.Reason == dataplane.NoServicePort ||
-			condition == onceRepaired && f.withdrawn && !a.hasKnownClient(trial, f)
+		// Only a route shows that an idle Service is still needed. Only a known client depends on its port, or on the route to a broken one.
+		isWithdrawn := f.After.Reason == dataplane.NoServicePort || condition == onceRepaired && f.withdrawn
+		isCleanup := f.After.Reason == dataplane.NoSuchHost || isWithdrawn && !a.hasKnownClient(trial, f)
 		switch {
 		case !effect.IsLost(&f.CallChange) || condition == "" || isCleanup:
 		case !a.mayStillBeUsed(trial, f, empty[host].Service):

@@ -39,6 +39,12 @@ func TestIstiodFetchesTheKeys(t *testing.T) {
 		"ports: [{name: tls, number: 443, protocol: TLS}]")
 	ambient := strings.Replace(shop, "istio-injection: enabled", meshtest.Ambient, 1)
 
+	// The input does not show whether istiod's namespace has this label.
+	byLabel := meshtest.Object("NetworkPolicy", "shop/admit", "podSelector: {}",
+		"ingress: [{from: [{namespaceSelector: {matchLabels: {istio-injection: enabled}}}]}]")
+	base := shop + installed + keys
+	checkSummary(t, "NetworkPolicy by label", string(compareTexts(t, base, base+byLabel, "lost").Result), "incomplete")
+
 	check := func(name, base, head string, fails bool) {
 		files{"old.yaml": base, "new.yaml": head}.write(t)
 		r := settings.Request{NoFile: true}

@@ -43,6 +43,8 @@ func TestMissingEndpointsHideNoFailure(t *testing.T) {
 		"Sidecar drops a needed idle Service":    {base: used, head: used + sidecar("./*"), want: "failed"},
 		"Sidecar keeps a needed idle Service":    {base: used, head: used + sidecar("shop/*"), want: "passed"},
 		"Sidecar drops an unused idle Service":   {base: unused, head: unused + sidecar("./*"), want: "passed"},
+		"needed idle Service loses its port":     {base: used, head: strings.Replace(used, "port: 80", "port: 81", 1), want: "failed"},
+		"unused idle Service loses its port":     {base: unused, head: strings.Replace(unused, "port: 80", "port: 81", 1), want: "passed"},
 		"plaintext to a needed idle Service":     {base: used, head: used + plaintext, want: "failed"},
 		"Sidecar drops a needed broken Service":  {base: mistyped(used), head: mistyped(used) + sidecar("./*"), want: "failed"},
 		"Sidecar keeps a needed broken Service":  {base: mistyped(used), head: mistyped(used) + sidecar("shop/*"), want: "passed"},
