@@ -2,7 +2,6 @@ package conformance_test
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -63,10 +62,10 @@ func xdsResources(node any) map[string]any {
 		typeURL, _ := object["@type"].(string)
 		if strings.HasPrefix(typeURL, "type.googleapis.com/envoy.config.") {
 			resource := &anypb.Any{} // the dumps spell their field names differently
-			err := protojson.Unmarshal(must(json.Marshal(object)), resource)
-			clear(object)
-			must(object, errors.Join(err, json.Unmarshal(must(protojson.Marshal(resource)), &object)))
-			return map[string]any{fmt.Sprint(typeURL, object["name"], object["clusterName"]): object}
+			must(resource, protojson.Unmarshal(must(json.Marshal(object)), resource))
+			var normal map[string]any
+			must(&normal, json.Unmarshal(must(protojson.Marshal(resource)), &normal))
+			return map[string]any{fmt.Sprint(typeURL, normal["name"], normal["clusterName"]): normal}
 		}
 		children = slices.Collect(maps.Values(object))
 	}

@@ -84,8 +84,8 @@ func joinTypeAndName(cmd *cobra.Command, args []string) []string {
 
 func isTypeAndName(kind, name string) bool {
 	_, group, _ := strings.Cut(kind, ".") // otherwise, it is NAME.NAMESPACE
-	return workloadType(kind) != "" && slices.Contains([]string{"", "apps", "batch", "networking.istio.io"}, strings.TrimPrefix(group, "v1.")) &&
-		!strings.ContainsAny(name, "/|")
+	isKnownGroup := slices.Contains([]string{"", "apps", "batch", "networking.istio.io"}, strings.TrimPrefix(group, "v1."))
+	return workloadType(kind) != "" && isKnownGroup && !strings.ContainsAny(name, "/|")
 }
 
 // namesMesh reports whether an argument of diff is a path, the cluster or a Git revision.

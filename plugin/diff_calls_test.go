@@ -137,6 +137,10 @@ func out(egress string) string {
 // apart is a Sidecar by which namespace b reaches nothing of a.
 const apart = "\n---\napiVersion: networking.istio.io/v1\nkind: Sidecar\nmetadata: {name: web, namespace: b}\nspec: {workloadSelector: {labels: {app: web}}, egress: [{hosts: ['./*']}], outboundTrafficPolicy: {mode: REGISTRY_ONLY}}"
 
+// apartInC does the same for the sidecar that is assumed in namespace c.
+const apartInC = "\n---\napiVersion: networking.istio.io/v1\nkind: Sidecar\nmetadata: {name: default, namespace: c}\n" +
+	"spec: {egress: [{hosts: ['./*']}], outboundTrafficPolicy: {mode: REGISTRY_ONLY}}"
+
 func admitting(rule string) string {
 	return "\n---\napiVersion: security.istio.io/v1\nkind: AuthorizationPolicy\nmetadata: {name: srv, namespace: a}\nspec: {selector: {matchLabels: {app: srv}}, rules: [{" + rule + "}]}"
 }
@@ -236,7 +240,7 @@ func TestDiffCalls(t *testing.T) {
 			`GET http://srv\S+/ from a/web-\S+ .*routed to srv\S+ → blocked by .* because Sidecar a/default`,
 		},
 		"a policy that refuses only who does not reach the server": {
-			elsewhere + apart, elsewhere + apart + admitting("from: [{source: {namespaces: [a]}}]"), "",
+			elsewhere + apart + apartInC, elsewhere + apart + apartInC + admitting("from: [{source: {namespaces: [a]}}]"), "",
 		},
 		"a policy that refuses the gateway": {
 			edge + host, edge + host + policy("AuthorizationPolicy", "inside", "{selector: {matchLabels: {app: info}}, rules: [{from: [{source: {principals: [cluster.local/ns/web/sa/other]}}]}]}"),

@@ -78,6 +78,7 @@ func TestVerdictsForUnknownServices(t *testing.T) {
 	isolated := wiki.with(repository{"deny.yaml": meshtest.Object("NetworkPolicy", "docs/deny", "podSelector: {}")})
 	otherPods := isolated.edited(t, "deny.yaml", "{}", "{matchExpressions: [{key: app, operator: In, values: [db]}]}")
 	sidecar := meshtest.Object("Sidecar", "docs/default", "egress: [{hosts: [./*]}]")
+	blocking := meshtest.Object("Sidecar", "docs/default", "egress: [{hosts: [./*]}], outboundTrafficPolicy: {mode: REGISTRY_ONLY}")
 	admit := meshtest.Object("NetworkPolicy", "docs/admit", "podSelector: {matchLabels: {app: wiki}}", "ingress: [{}]")
 	patched := wiki.with(repository{"wiki.yaml": strings.Replace(remoteRelease("docs/wiki", "{}"), "values: {}",
 		"postRenderers: [{kustomize: {patches: [{patch: '{kind: Deployment, metadata: {name: wiki}, "+
@@ -93,7 +94,8 @@ func TestVerdictsForUnknownServices(t *testing.T) {
 		"second NetworkPolicy":          {[]repository{isolated, isolated.with(repository{"admit.yaml": admit})}, passes},
 		"NetworkPolicy for other pods":  {[]repository{otherPods, otherPods.with(repository{"admit.yaml": admit})}, noVerdict},
 		"last NetworkPolicy is deleted": {[]repository{isolated, wiki}, passes},
-		"Sidecar":                       {[]repository{wiki, wiki.with(repository{"sidecar.yaml": sidecar})}, noVerdict},
+		"Sidecar":                       {[]repository{wiki, wiki.with(repository{"sidecar.yaml": sidecar})}, passes},
+		"Sidecar, REGISTRY_ONLY":        {[]repository{wiki, wiki.with(repository{"sidecar.yaml": blocking})}, noVerdict},
 		"post-renderer, scheduling":     {[]repository{patched, patched.edited(t, "wiki.yaml", "ClassName: a", "ClassName: b")}, passes},
 		"post-renderer, identity":       {[]repository{patched, patched.edited(t, "wiki.yaml", "priorityClass", "serviceAccount")}, noVerdict},
 		"route drops its port":          {[]repository{wiki, wiki.edited(t, "wiki-route.yaml", ", port: {number: 80}", "")}, noVerdict},

@@ -312,7 +312,9 @@ func (w *diffWriter) push() {
 	printFirst(p, push.Inputs, w.o.All, diffInputs, func(in result.InputPush) {
 		p.Text(fmt.Sprintf("%s: %s (%s)", inputText(w.view.inputs[in.Input]), pushText(in.Bytes, in.Any), in.Text))
 	})
-	later := slices.DeleteFunc(slices.Clone(push.Later), func(l result.LaterPush) bool { return l.Head == 0 || unseen.IsAnyService(l.Service, "") })
+	later := slices.DeleteFunc(slices.Clone(push.Later), func(l result.LaterPush) bool {
+		return l.Head == 0 || unseen.IsAnyService(l.Service, "")
+	})
 	printFirst(p, later, w.o.All, diffInputs, func(l result.LaterPush) {
 		p.Text(fmt.Sprintf("After the change, istiod pushes each endpoint update of service %s to %s (previously %d).",
 			l.Service, count(l.Head, "proxy", "proxies"), l.Base))

@@ -76,6 +76,8 @@ func (s *side) applies(ref result.Ref) bool {
 	switch {
 	case ref.Kind == "Sidecar":
 		return slices.ContainsFunc(s.Scopes, func(scope result.Scope) bool { return objectOf(scope.By) == objectOf(ref) })
+	case ref.Kind == "Namespace":
+		return slices.ContainsFunc(s.Proxies, func(p result.Proxy) bool { return p.Namespace == ref.Name || p.Kind == result.Ztunnel })
 	case ref.Kind == "ServiceEntry":
 		return s.byRef[objectOf(ref)] != nil
 	case slices.Contains(namespaced, ref.Kind):

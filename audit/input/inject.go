@@ -26,7 +26,7 @@ const (
 // only, those others that have objects for sidecars. It is decided once for
 // all versions of a mesh, by the first that has workloads: so a change that adds
 // the first label takes no proxy away, and one that removes the last label does.
-// A Namespace that gains that first label had no sidecars before.
+// If an existing Namespace gains that first label, no Namespace in the input had sidecars before.
 func (o *Options) injection(versions ...[]*reading) (complete.Injection, error) {
 	switch {
 	case slices.Equal(o.Inject, []string{injectAll}):
@@ -61,11 +61,11 @@ func (o *Options) injection(versions ...[]*reading) (complete.Injection, error) 
 			}
 			out := o.withWaypoints(complete.Injection{All: true}, files, versions)
 			out.Except = outsideMesh(files, manifestsOf(slices.Concat(versions...)))
-			joining := gainingInjection(files, manifestsOf(slices.Concat(versions...)))
-			if len(joining) > 0 {
-				o.Notef("note: the change adds the input's first injection labels, so these namespaces are assumed to have had no sidecars: %s. "+
-					"Use --inject to override.", strings.Join(joining, ", "))
-				out.Except = append(out.Except, joining...)
+			declared := injectionLabelsOf(files...)
+			if declared.gainsLabel(injectionLabelsOf(manifestsOf(slices.Concat(versions...))...)) {
+				out.Except = slices.Sorted(maps.Keys(declared))
+				o.Notef("note: the change adds the input's first injection label, so these namespaces are assumed to have had no sidecars: %s. "+
+					"Use --inject to override.", strings.Join(out.Except, ", "))
 			} else if len(out.Except) > 0 {
 				o.Notef("note: the input has no injection labels, so workloads are assumed to be in the mesh, except in these namespaces "+
 					"without Istio configuration: %s. Use --inject to override.", strings.Join(out.Except, ", "))

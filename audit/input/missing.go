@@ -86,6 +86,9 @@ func (c *comparison) assumeInSide(ctx context.Context, r *reading, overrides sna
 		in.Overlay = c.baseRead.files
 		placeholder.AddToBase(in)
 	case c.headRead == nil:
+		if c.overlaid != nil {
+			in.Change = c.overlaid.files
+		}
 		placeholder.AddToBase(in)
 	default: // the other side may have been saved from the same manifests
 		placeholder.Add(in)

@@ -9,7 +9,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
@@ -42,21 +41,30 @@ func outsideMesh(files, allVersions []*load.Result) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return named[name] || !declared[name] })
 }
 
-// gainingInjection returns the namespaces that have a manifest in files without injection labels, and that another version labels.
-func gainingInjection(unlabeled, allVersions []*load.Result) []string {
-	namespaces := func(files []*load.Result, matches func(labels map[string]string) bool) sets.Set[string] {
-		names := sets.New[string]()
-		for _, read := range files {
-			for _, o := range read.Objects {
-				if namespace, ok := o.Obj.(*corev1.Namespace); ok && matches(namespace.Labels) {
-					names.Insert(namespace.Name)
-				}
+// injectionLabels has, for each Namespace manifest, whether it requests sidecars.
+type injectionLabels map[string]bool
+
+// injectionLabelsOf lets later files take precedence.
+func injectionLabelsOf(files ...*load.Result) injectionLabels {
+	requested := injectionLabels{}
+	for _, read := range files {
+		for _, o := range read.Objects {
+			if namespace, ok := o.Obj.(*corev1.Namespace); ok {
+				requested[namespace.Name] = injection.Requested(namespace.Labels)
 			}
 		}
-		return names
 	}
-	declared := namespaces(unlabeled, func(map[string]string) bool { return true })
-	return sets.List(declared.Intersection(namespaces(allVersions, injection.Requested)))
+	return requested
+}
+
+// gainsLabel reports whether a later version labels an existing Namespace. That shows that the manifests control injection.
+func (l injectionLabels) gainsLabel(later injectionLabels) bool {
+	for name, requested := range l {
+		if !requested && later[name] {
+			return true
+		}
+	}
+	return false
 }
 
 // namesInMeshResources returns the namespaces of the Istio and Gateway API resources, and every DNS label in their specs.

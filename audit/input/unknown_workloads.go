@@ -14,11 +14,15 @@ import (
 type origin struct {
 	releases  []release.Release
 	injection placeholder.Injection
+	labels    injectionLabels
 }
 
-// originOf describes manifests that are not completed yet.
+// originOf describes manifests that are not completed yet. It returns nil for the export of a cluster.
 func (o *Options) originOf(files *load.Result) *origin {
-	out := &origin{releases: files.Releases, injection: placeholder.InjectAll}
+	if placeholder.IsExport(files) {
+		return nil
+	}
+	out := &origin{releases: files.Releases, labels: injectionLabelsOf(files), injection: placeholder.InjectAll}
 	switch {
 	case slices.Equal(o.Inject, []string{injectAll}):
 	case len(o.Inject) > 0:
@@ -35,14 +39,11 @@ func (o *Options) originOf(files *load.Result) *origin {
 
 // with returns the origin of an overlay. It is nil for an overlay on a cluster or snapshot.
 func (o *origin) with(overlay *load.Result) *origin {
-	if o == nil {
+	if o == nil || placeholder.IsExport(overlay) {
 		return nil
 	}
-	return &origin{releases: slices.Concat(o.releases, overlay.Releases), injection: o.injection}
+	return &origin{releases: slices.Concat(o.releases, overlay.Releases), injection: o.injection, labels: injectionLabelsOf(overlay)}
 }
-
-// mayLackWorkloads reports whether the mesh comes from manifests, which can omit workloads.
-func (m *Mesh) mayLackWorkloads() bool { return m.origin != nil && !m.Snapshot.Running() }
 
 func (m *Mesh) revision() placeholder.Revision {
 	return placeholder.Revision{Snapshot: m.Snapshot, Releases: m.origin.releases}
@@ -50,7 +51,7 @@ func (m *Mesh) revision() placeholder.Revision {
 
 // assumeSidecars adds the assumed sidecars to a mesh that is not compared with another one.
 func (o *Options) assumeSidecars(m *Mesh) {
-	if o.AssumeWorkloads && m.mayLackWorkloads() {
+	if o.AssumeWorkloads && m.origin != nil {
 		m.Snapshot = placeholder.AddSidecars(m.revision(), m.origin.injection)
 	}
 }
@@ -59,7 +60,14 @@ func (o *Options) assumeSidecars(m *Mesh) {
 func (c *comparison) assumeWorkloads(base, head *Mesh) {
 	if c.Idle != IdleInComparison {
 		c.assumeSidecars(head)
-	} else if base.mayLackWorkloads() && head.mayLackWorkloads() {
-		base.Snapshot, head.Snapshot = placeholder.AddWorkloads(base.revision(), head.revision(), base.origin.injection, c.observed())
+		return
 	}
+	if base.origin == nil || head.origin == nil {
+		return
+	}
+	mode := base.origin.injection
+	if len(c.Inject) == 0 && base.origin.labels.gainsLabel(head.origin.labels) {
+		mode = min(mode, placeholder.InjectUndeclared)
+	}
+	base.Snapshot, head.Snapshot = placeholder.AddWorkloads(base.revision(), head.revision(), mode, c.observed())
 }

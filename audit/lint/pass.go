@@ -229,6 +229,9 @@ func (p *Pass) nameExamples(findings []*finding) {
 	for _, f := range findings {
 		var first []string // sorted; one more than is shown
 		for g := range f.touched {
+			if isAssumedSidecar(g) && !f.Assumed {
+				continue
+			}
 			if nameOf[g] == "" {
 				nameOf[g] = p.nameOf(g)
 			}

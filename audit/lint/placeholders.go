@@ -13,10 +13,13 @@ import (
 // isPlaceholder reports whether an object only represents a resource that is missing from the input.
 func (p *Pass) isPlaceholder(ref result.Ref) bool { return p.metaOf(ref).Placeholder() }
 
+// isAssumedSidecar relies on every other idle pod having an owner.
+func isAssumedSidecar(g *result.Group) bool { return g.Proxies == 0 && g.Workload == "" }
+
 // weighAssumedSidecars marks a finding that affects only assumed sidecars, and keeps it from being an error.
 func (f *finding) weighAssumedSidecars() {
 	for g := range f.touched {
-		if g.Proxies > 0 || g.Workload != "" { // every other idle pod has an owner
+		if !isAssumedSidecar(g) {
 			return
 		}
 	}

@@ -18,6 +18,8 @@ import (
 type assumedEffect struct {
 	cause   result.Ref // zero for a setting, or if the cause is unknown
 	outcome string     // of the first and most severe request
+	example string     // the host of that request
+	varies  bool       // other requests have other outcomes
 	blocks  bool
 	hosts   sets.Set[string]
 	clients reach.Set
@@ -97,7 +99,7 @@ func (x *assumedEffects) add(causes []string, host string, clients reach.Set, ou
 		causes = []string{""}
 	}
 	for _, id := range causes {
-		added := assumedEffect{cause: x.causes[id], outcome: outcome, blocks: blocks && !x.proven.Has(id)}
+		added := assumedEffect{cause: x.causes[id], outcome: outcome, example: host, blocks: blocks && !x.proven.Has(id)}
 		e := x.byCause[added.cause]
 		if e == nil {
 			e = &assumedEffect{}
@@ -109,6 +111,7 @@ func (x *assumedEffects) add(causes []string, host string, clients reach.Set, ou
 			e.hosts = sets.New[string]()
 		}
 		if added.blocks || outcome == e.outcome {
+			e.varies = e.varies || outcome != e.outcome
 			e.hosts.Insert(host)
 			e.clients.AddAll(clients)
 		}
@@ -189,6 +192,9 @@ func (x *assumedEffects) describe(e *assumedEffect) (text string, clients []stri
 			hosts = append(hosts, host)
 		}
 	}
-	text = "Requests" + strings.Join(from, " and") + " to " + textui.Examples(append(hosts, wildcards...), named) + " " + e.outcome + "."
-	return unseen.Reword(text), sets.List(assumed.Union(known))
+	text = "Requests" + strings.Join(from, " and") + " to " + textui.Examples(append(hosts, wildcards...), named) + " " + e.outcome
+	if e.varies && e.hosts.Len() > 1 {
+		text += " (for " + e.example + "; the other outcomes differ)"
+	}
+	return unseen.Reword(text + "."), sets.List(assumed.Union(known))
 }

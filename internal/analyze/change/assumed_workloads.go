@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	networking "istio.io/api/networking/v1alpha3"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
@@ -68,9 +69,9 @@ func (c *classifier) weighAssumedWorkloads(v *verdict) {
 		return
 	}
 	before, after := v.Before.Worst, v.After.Worst
-	server := base.Service(v.Destination.Namespace, v.Destination.Service)
+	isRealClientToAnyService := !v.Client.IsAssumed() && v.Destination.Service == unseen.AnyService
 	switch {
-	case server != nil && server.Placeholder() && head.Service(server.Namespace, server.Name) == nil: // its release is removed
+	case c.losesPlaceholder(v), isRealClientToAnyService && isForEntries(base, v.Destination.Namespace):
 		v.category = ignored
 	case v.Request.Port == unseen.AnyPort && after.Outcome.Reason == dataplane.BlockedByNetworkPolicy:
 		v.category = ignored
@@ -85,6 +86,23 @@ func (c *classifier) weighAssumedWorkloads(v *verdict) {
 		v.category = broken
 		v.after = &outcome
 	}
+}
+
+// losesPlaceholder reports a request to a placeholder whose release is removed, or whose guessed port is replaced with a named one.
+func (c *classifier) losesPlaceholder(v *verdict) bool {
+	before := c.Networks[reach.Base].Service(v.Destination.Namespace, v.Destination.Service)
+	if before == nil || !before.Placeholder() {
+		return false
+	}
+	after := c.Networks[reach.Head].Service(before.Namespace, before.Name)
+	return after == nil || after.Placeholder() && before.Port(v.Request.Port) != nil && after.Port(v.Request.Port) == nil
+}
+
+// isForEntries reports whether a namespace has ServiceEntries but no Sidecar. Those entries are then the likely reason to import it.
+func isForEntries(network *dataplane.Network, namespace string) bool {
+	snap := network.Mesh.Snapshot
+	return slices.ContainsFunc(snap.ServiceEntries, func(e snapshot.ServiceEntry) bool { return e.Namespace == namespace }) &&
+		!slices.ContainsFunc(snap.Sidecars, func(s snapshot.Config[*networking.Sidecar]) bool { return s.Namespace == namespace })
 }
 
 const lostMutualTLS = "the client no longer uses mutual TLS, which a policy of the server can require"

@@ -44,7 +44,9 @@ func namespacesWithWorkloads(snap *snapshot.Snapshot) map[string]bool {
 			}
 		}
 		for i := range cluster.WorkloadEntries {
-			found[cluster.WorkloadEntries[i].Namespace] = true
+			if entry := &cluster.WorkloadEntries[i]; !entry.Placeholder() {
+				found[entry.Namespace] = true
+			}
 		}
 		for key := range cluster.Elsewhere {
 			if key.Kind == release.UnrenderedSource {

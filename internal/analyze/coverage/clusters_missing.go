@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
 const (
@@ -157,5 +158,6 @@ func sameService(view *mesh.View, other *mesh.Service) *mesh.Service {
 }
 
 func hasEndpoints(view *mesh.View, s *mesh.Service) bool {
-	return len(view.Endpoints.Of(s.Host, s.Namespace)) > 0
+	assumed := map[string]string{unseen.ServerLabel: "true"}
+	return slices.ContainsFunc(view.Endpoints.Of(s.Host, s.Namespace), func(e mesh.Endpoint) bool { return !e.Labels.Include(assumed) })
 }

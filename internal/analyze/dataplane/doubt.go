@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
 // Doubt is the missing or assumed input that a failure can result from. It is zero if the input proves the failure.
@@ -96,9 +97,13 @@ func (n *Network) podsDoubt(p *Path) Doubt {
 		d.Text = "the pods of Service " + name + " are not in the input, and might have these labels. " + SupplyBackend
 	}
 	isOwn := func(meta *snapshot.Meta, labels map[string]string) bool {
-		return meta.Namespace == svc.Namespace && (strings.HasPrefix(meta.Name, svc.Name) || snapshot.Selects(svc.Spec.Selector, labels))
+		isAssumedSidecar := meta.Annotations[unseen.ForAnnotation] != ""
+		return meta.Namespace == svc.Namespace && !isAssumedSidecar &&
+			(strings.HasPrefix(meta.Name, svc.Name) || snapshot.Selects(svc.Spec.Selector, labels))
 	}
-	if len(svc.Spec.Selector) > 0 && n.Inventory().Managed(svc.Namespace) &&
+	client := p.Steps[0].Flow.At
+	lacksBothEnds := client != nil && unseen.IsSidecar(client.Pod) && n.Inventory().Workloads(svc.Namespace).Presence == inventory.Unknown
+	if len(svc.Spec.Selector) > 0 && (lacksBothEnds || n.Inventory().Managed(svc.Namespace)) &&
 		!slices.ContainsFunc(snap.Workloads, func(w snapshot.Workload) bool { return isOwn(&w.Meta, w.PodLabels) }) &&
 		!slices.ContainsFunc(snap.Pods, func(pod snapshot.Pod) bool { return isOwn(&pod.Meta, pod.Labels) }) {
 		d.Unknown, d.Text = EndpointsNotInInput, NotInInput("the workload of Service "+name, n.Inventory().Workloads(svc.Namespace))

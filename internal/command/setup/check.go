@@ -20,7 +20,7 @@ import (
 func (e *Environment) findObstacles(ctx context.Context, check *trial, survey *render.Survey, omitted []string) {
 	add := func(what, remedy string) { e.Obstacles = append(e.Obstacles, Missing{what, remedy}) }
 	if e.Proxies == 0 {
-		add("The environment has no proxies, so there are no requests to check.",
+		add("The environment has no proxies, so the check can report a broken request only as INCOMPLETE.",
 			supplyMesh+" If the cluster does not run Istio, remove the environment from "+settings.FileName+".")
 	} else {
 		e.Obstacles = check.run(ctx)

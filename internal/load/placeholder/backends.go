@@ -54,7 +54,7 @@ func (x *index) unknownBackends(otherRepositories bool) []*backend {
 	addPorts(out, slices.Concat(x.references, x.providerPorts()))
 	for _, r := range x.references {
 		if b := seen[r.service]; b != nil && len(b.ports) == 0 {
-			b.defaultPort = cmp.Or(x.importedPorts[b.key], defaultPorts[r.protocol], 80)
+			b.defaultPort = cmp.Or(x.likelyPort(b.key), defaultPorts[r.protocol], 80)
 			b.ports[b.defaultPort] = r.protocol
 		}
 	}
@@ -133,7 +133,8 @@ func (x *index) newBackends(before *index, assumed []*backend) []*backend {
 		if before.defined[b.key] {
 			return !slices.ContainsFunc(b.owners, func(r release.Release) bool { return !containsRelease(before.files.Releases, &r) })
 		}
-		return slices.ContainsFunc(assumed, func(old *backend) bool { return old.key == b.key }) ||
+		// If the change adds the manifest of an assumed Service, its pods are still unknown.
+		return slices.ContainsFunc(assumed, func(old *backend) bool { return old.key == b.key && b.service == nil }) ||
 			before.inventory.Object(b.key).Missing() && !x.inventory.Managed(b.key.Namespace) && len(b.owners) == 0
 	})
 }

@@ -50,7 +50,7 @@ type index struct {
 	meshRoutes map[snapshot.Key]bool // routes with a parent other than a Gateway
 	providers  []provider
 
-	importedPorts map[snapshot.Key]int32 // by Service; see indexImportedPorts
+	portHints map[snapshot.Key][]int32 // by Service; see indexPortHints
 
 	addedClusters      []filterPatch
 	authorizerClusters []string
@@ -64,7 +64,7 @@ func newIndex(in Input) *index {
 		all.Releases = slices.Concat(all.Releases, in.Overlay.Releases)
 		all.Elsewhere = slices.Concat(all.Elsewhere, in.Overlay.Elsewhere)
 	}
-	if slices.ContainsFunc(all.Objects, isRunningPod) {
+	if IsExport(&all) {
 		return nil
 	}
 	x := emptyIndex(in.Files)
@@ -79,6 +79,7 @@ func newIndex(in Input) *index {
 		x.indexWorkload(key.Namespace, o.Obj)
 		x.indexConfig(ref, o.Obj)
 		x.indexRoute(ref, o.Obj)
+		x.indexPortHints(o.Obj)
 	}
 	x.indexProviderServices()
 	x.indexAuthorizerClusters()
@@ -102,13 +103,16 @@ func emptyIndex(files *load.Result) *index {
 		files: files, defined: map[snapshot.Key]bool{}, namespaces: map[string]*corev1.Namespace{}, services: map[string][]*corev1.Service{},
 		podLabels: map[string][]map[string]string{}, endpoints: map[snapshot.Key]bool{}, entryHosts: map[string]bool{},
 		meshRoutes: map[snapshot.Key]bool{}, rules: map[snapshot.Key][]*networkingv1.DestinationRule{},
-		importedPorts: map[snapshot.Key]int32{},
+		portHints: map[snapshot.Key][]int32{},
 	}
 }
 
 func unrenderedOf(releases []release.Release) []release.Release {
 	return slices.DeleteFunc(slices.Clone(releases), func(r release.Release) bool { return r.Rendered || r.ControlPlane })
 }
+
+// IsExport reports whether files have running pods. A resource that they lack does not exist.
+func IsExport(files *load.Result) bool { return slices.ContainsFunc(files.Objects, isRunningPod) }
 
 func isRunningPod(o load.Object) bool {
 	pod, ok := o.Obj.(*corev1.Pod)
@@ -158,7 +162,6 @@ func (x *index) indexConfig(ref result.Ref, obj runtime.Object) {
 		x.gateways = append(x.gateways, gateway{ref, &o.Spec})
 	case *networkingv1.Sidecar:
 		x.addSidecarIngress(ref, &o.Spec)
-		x.indexImportedPorts(&o.Spec)
 	case *k8snetworkingv1.NetworkPolicy:
 		x.addNetworkPolicy(ref, &o.Spec)
 	case *securityv1.PeerAuthentication:

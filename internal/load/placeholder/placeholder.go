@@ -24,6 +24,7 @@ import (
 type Input struct {
 	Files     *load.Result // receives the placeholders
 	Overlay   *load.Result // more manifests that will be overlaid on Files; may be nil
+	Change    *load.Result // for AddToBase, the manifests that make the head; may be nil
 	Overrides snapshot.Overrides
 	// OtherClusters are the other clusters of the mesh, in any revision.
 	OtherClusters []*load.Result
@@ -50,6 +51,7 @@ func Add(in Input) {
 // every removed route, so it also assumes Gateways and Services that other repositories might define.
 func AddToBase(in Input) {
 	if x := newIndex(in); x != nil { // no inference, because it would not apply to the overlay
+		x.addPortHints(in.Change)
 		inferPorts(x)
 		gateways := x.assumeGateways()
 		x.add(gateways, x.gatewayWorkloads(nil), x.backendsFor(x.unknownBackends(true)), x.meshConfig(x, x.providers))
@@ -73,6 +75,7 @@ func AddToPair(base, head Input) {
 	before.dropGatewaysWithoutPods(assumedServed)
 	gateways := before.assumeGateways()
 	workloads := before.gatewayWorkloads(after.gateways)
+	before.addPortHints(head.Files)
 	backends := before.unknownBackends(true)
 	kept := after.withChangedUse(before, after.keptBackends(before, backends))
 	added := after.newBackends(before, backends)

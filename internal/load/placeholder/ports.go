@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
-	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
@@ -43,19 +42,6 @@ func (x *index) providerPorts() (out []reference) {
 		}
 	}
 	return out
-}
-
-// indexImportedPorts records the highest port on which a Sidecar imports a Service by name. It is the best guess if no route has a port.
-func (x *index) indexImportedPorts(sidecar *networking.Sidecar) {
-	for _, listener := range sidecar.GetEgress() {
-		for _, imported := range listener.GetHosts() {
-			_, host, _ := strings.Cut(imported, "/")
-			service, isService := x.serviceOf("", host)
-			if isService {
-				x.importedPorts[service] = max(x.importedPorts[service], int32(listener.GetPort().GetNumber()))
-			}
-		}
-	}
 }
 
 // addPorts gives the backends the ports that the references name.

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	meshconfig "istio.io/api/mesh/v1alpha1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -121,6 +122,11 @@ func (r revisions) unknownClients(mode Injection) (clients []selectedClient) {
 	if !hasAny(func(f *namespaceFacts) bool { return f.hasResources }) { // Namespaces alone leave nothing to predict
 		return nil
 	}
+	head := r[len(r)-1]
+	isInHead := func(name string) bool { return head.in(name).hasResources || head.inventory.Declares(name) }
+	if !slices.ContainsFunc(namespaces, isInHead) { // the manifests have probably moved
+		return nil
+	}
 	hasApplication := hasAny(func(f *namespaceFacts) bool { return f.hasApplication })
 	for _, name := range namespaces {
 		if r.needsSidecar(name, mode, hasApplication) && !r.isExcluded(name) {
@@ -177,7 +183,7 @@ func (r revisions) assumesInjection(namespace string, mode Injection) bool {
 	return mode >= InjectUndeclared
 }
 
-// assumeSidecars returns the same pods for each revision, and a gap for each namespace in which the change turns injection off.
+// assumeSidecars returns the same pods for each revision, and a gap for each namespace in which the change turns injection on or off.
 func (r revisions) assumeSidecars(mode Injection) (pods [][]snapshot.Pod, gaps []result.Gap) {
 	pods = make([][]snapshot.Pod, len(r))
 	clients := r.unknownClients(mode)
@@ -203,14 +209,17 @@ func (r revisions) assumeSidecars(mode Injection) (pods [][]snapshot.Pod, gaps [
 		snapshots = append(snapshots, x.snap)
 	}
 	injected := idle.Inject(snapshots, templates, unlabeled)
-	var uninjected effect.Gaps
+	var relabeled effect.Gaps
 	for i := range injected[0] {
 		before := &injected[0][i]
 		after := snapshot.Find(injected[len(r)-1], before.Key())
 		switch {
-		case before.Proxy == nil || after == nil: // a pod of another istiod revision is omitted
+		case after == nil: // a pod of another istiod revision is omitted
+		case before.Proxy == nil && after.Proxy == nil:
+		case before.Proxy == nil:
+			r[len(r)-1].reportNewInjection(before.Namespace, &relabeled)
 		case after.Proxy == nil:
-			r[len(r)-1].reportLostInjection(before.Namespace, &uninjected)
+			r[len(r)-1].reportLostInjection(before.Namespace, &relabeled)
 		default:
 			for side := range r {
 				pod := *snapshot.Find(injected[side], before.Key())
@@ -219,7 +228,27 @@ func (r revisions) assumeSidecars(mode Injection) (pods [][]snapshot.Pod, gaps [
 			}
 		}
 	}
-	return pods, uninjected.List
+	return pods, relabeled.List
+}
+
+// reportNewInjection blocks the check only if the new sidecars would enforce a policy or a scope.
+func (x *meshIndex) reportNewInjection(namespace string, gaps *effect.Gaps) {
+	ns := snapshot.Find(x.snap.Namespaces, snapshot.Key{Kind: "Namespace", Name: namespace})
+	if ns == nil {
+		return
+	}
+	const problem = "The change turns on sidecar injection in this namespace, whose workloads are not in the input. "
+	outbound := x.control.views[0].Config.GetOutboundTrafficPolicy()
+	isRestricted := outbound.GetMode() == meshconfig.MeshConfig_OutboundTrafficPolicy_REGISTRY_ONLY
+	for key := range x.defined {
+		isPolicy := key.Kind == "PeerAuthentication" || key.Kind == "AuthorizationPolicy" || key.Kind == "Sidecar"
+		isRestricted = isRestricted || isPolicy && (key.Namespace == namespace || key.Namespace == x.control.root)
+	}
+	if isRestricted {
+		gaps.Block("assumed-injection", ns.Ref(), problem+"The new sidecars would enforce the mesh's policies. "+unseen.SupplyWorkloads)
+	} else {
+		gaps.Add(assume(ns.Ref(), nil, problem+"They are assumed to work with sidecars.").gap)
+	}
 }
 
 // reportLostInjection adds no gap for a move to ambient mode, after which the workloads are still in the mesh.

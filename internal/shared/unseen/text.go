@@ -45,7 +45,8 @@ func Sidecars(places []string, limit int) string {
 
 var (
 	anyServiceHost = regexp.MustCompile(AnyService + `\.([-a-z0-9]+)(\.[-a-z0-9]+)*(:` + anyPortText + `)?`)
-	anyPort        = strings.NewReplacer(":"+anyPortText, "", "|"+anyPortText+"|", "|PORT|", "_"+anyPortText, "_PORT", " "+anyPortText, " PORT")
+	anyPort        = strings.NewReplacer(":"+anyPortText, "", "|"+anyPortText+"|", "|PORT|",
+		"_"+anyPortText, "_PORT", " "+anyPortText, " PORT")
 )
 
 // Reword replaces AnyService and AnyPort in a description of an xDS resource or a request.
