@@ -15,8 +15,9 @@ import (
 func (b *block) all(yield func(*result.Change) bool) {
 	previous := ""
 	for c := range b.expanded {
-		isRepeated := unseen.IsAnyService(c.Service, "") && c.Service == previous
-		isOnlyPort := unseen.IsAnyService("", c.Resource) && (c.Service == "" || c.Part == nil || c.Type == "lds")
+		isAnyService := unseen.IsAnyService(c.Service, "")
+		isRepeated := isAnyService && c.Service == previous
+		isOnlyPort := !isAnyService && unseen.IsAnyService("", c.Resource) && (c.Service == "" || c.Part == nil || c.Type == "lds")
 		if isRepeated || isOnlyPort {
 			continue
 		}

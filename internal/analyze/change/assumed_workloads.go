@@ -71,6 +71,8 @@ func (c *classifier) weighAssumedWorkloads(v *verdict) {
 	before, after := v.Before.Worst, v.After.Worst
 	isRealClientToAnyService := !v.Client.IsAssumed() && v.Destination.Service == unseen.AnyService
 	switch {
+	case isRealClientToAnyService && v.Destination.Namespace == unseen.PeerNamespace:
+		v.category = ignored
 	case c.losesPlaceholder(v), isRealClientToAnyService && isForEntries(base, v.Destination.Namespace):
 		v.category = ignored
 	case v.Request.Port == unseen.AnyPort && after.Outcome.Reason == dataplane.BlockedByNetworkPolicy:
@@ -165,7 +167,8 @@ func transportProblem(head *dataplane.Network, c *result.Change) string {
 		return ""
 	}
 	key, isAssumed := inventory.AssumedBackend(head.Mesh.Snapshot, c.Service)
-	if !isAssumed || !isNewSubset && c.Before[0].TLS == c.After[0].TLS {
+	// For a Service that becomes headless, the mode follows from its real pods.
+	if !isAssumed || !isNewSubset && (c.Before[0].TLS == c.After[0].TLS || c.Before[0].Type != c.After[0].Type) {
 		return ""
 	}
 	switch c.After[0].TLS {

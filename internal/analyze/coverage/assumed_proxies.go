@@ -4,6 +4,11 @@ import (
 	"cmp"
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+	meshconfig "istio.io/api/mesh/v1alpha1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
@@ -31,6 +36,10 @@ func (c *Comparison) checkOnlyAssumedProxies() {
 		}
 		isReported[keyOf(object)] = true
 	}
+	policies := c.Head.Mesh.Snapshot.AuthorizationPolicies
+	if len(policies) > 0 && len(c.Head.Mesh.Views) > 0 && c.changesAuthorizationSettings() {
+		block(policies[0].Ref(), "A mesh setting for authorization changed, and the workloads that enforce this policy are not in the input.")
+	}
 	for _, snap := range []*snapshot.Snapshot{c.Head.Mesh.Snapshot, c.Base.Mesh.Snapshot} {
 		for i := range snap.Gateways {
 			block(snap.Gateways[i].Ref(), "This Gateway has no pods in the input, so its requests cannot be checked.")
@@ -39,9 +48,31 @@ func (c *Comparison) checkOnlyAssumedProxies() {
 			ref := c.edits[i].Ref()
 			ns := snapshot.Find(snap.Namespaces, snapshot.Key{Kind: "Namespace", Name: cmp.Or(ref.Namespace, ref.Name)})
 			isAmbient := ns != nil && snapshot.RequestsAmbient(ns.Labels, nil)
-			if isAmbient || slices.Contains(inboundKinds, ref.Kind) {
+			if (isAmbient || slices.Contains(inboundKinds, ref.Kind)) && !c.isAddedOrRemoved(ref.Namespace) {
 				block(ref, "This resource changed, and the workloads that it applies to are not in the input.")
 			}
 		}
 	}
+}
+
+// isAddedOrRemoved reports whether one side has the manifest of a namespace, and the other side has nothing in it.
+func (c *Comparison) isAddedOrRemoved(namespace string) bool {
+	key := snapshot.Key{Kind: "Namespace", Name: namespace}
+	return c.Head.Inventory().Declares(namespace) && !c.Base.Mesh.Snapshot.Has(key) ||
+		c.Base.Inventory().Declares(namespace) && !c.Head.Mesh.Snapshot.Has(key)
+}
+
+// changesAuthorizationSettings reports whether an unchanged AuthorizationPolicy can start to deny requests.
+func (c *Comparison) changesAuthorizationSettings() bool {
+	return slices.ContainsFunc(c.Base.Mesh.Views, func(view *mesh.View) bool {
+		before, after := view.Config, sameView(c.Head.Mesh, view).Config
+		trusted := sets.New(after.GetTrustDomainAliases()...).Insert(after.GetTrustDomain(), "cluster.local") // it matches any domain
+		losesProvider := slices.ContainsFunc(before.GetExtensionProviders(), func(old *meshconfig.MeshConfig_ExtensionProvider) bool {
+			isSame := func(p *meshconfig.MeshConfig_ExtensionProvider) bool { return proto.Equal(p, old) }
+			isAuthorizer := old.GetEnvoyExtAuthzHttp() != nil || old.GetEnvoyExtAuthzGrpc() != nil
+			return isAuthorizer && !slices.ContainsFunc(after.GetExtensionProviders(), isSame)
+		})
+		return losesProvider || !trusted.Has(before.GetTrustDomain()) || !trusted.HasAll(before.GetTrustDomainAliases()...) ||
+			before.GetRootNamespace() != after.GetRootNamespace() || !proto.Equal(before.GetPathNormalization(), after.GetPathNormalization())
+	})
 }

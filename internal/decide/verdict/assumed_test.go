@@ -65,6 +65,7 @@ func TestAssumedWorkloads(t *testing.T) {
 		disabled     = strings.Replace(namespaces, "enabled", "disabled", 1)
 		services     = object("Service", "billing/api", "selector: {app: api}, ports: [{name: http, port: 80}]") +
 			object("Service", "billing/other", "selector: {app: other}, ports: [{name: http, port: 80}]")
+		headless = object("Service", "billing/db", "clusterIP: None, selector: {app: db}, ports: [{name: tcp, port: 5432}]")
 		allowWeb = object("AuthorizationPolicy", "billing/web", "rules: [{from: [{source: {principals: [cluster.local/ns/shop/sa/web]}}]}]")
 		server   = namespaces + services + meshtest.Workload{Name: "billing/api"}.String()
 		gateway  = object("Gateway", "shop/public", "selector: {istio: ingressgateway}",
@@ -119,10 +120,15 @@ func TestAssumedWorkloads(t *testing.T) {
 			strictMesh + services + meshtest.Workload{Name: "billing/api"}.String() + web,
 			unlabeled, strings.Replace(namespaces, "istio-injection", "a", 1), "lost", "failed",
 		},
-		"import by name":          {registryOnly + web + entry("shop"), wide, imports("./*, billing/cards.example"), "lost", "passed"},
-		"injection is turned off": {narrow, namespaces, disabled, "lost", "incomplete"},
-		"namespace without mesh":  {registryOnly + disabled, wide, narrow, "lost", "passed"},
-		"namespace is removed":    {registryOnly, meshtest.Namespaces("billing") + entry("."), "", "lost", "passed"},
+		"import by name":            {registryOnly + web + entry("shop"), wide, imports("./*, billing/cards.example"), "lost", "passed"},
+		"lost import of everything": {registryOnly, imports("'*/*'"), narrow, "lost", "incomplete"},
+		"lost headless Service":     {strictMesh + headless, wide, narrow, "lost", "incomplete"},
+		"new headless Service":      {strictMesh + wide, "", headless, "lost,unreachable", "passed"},
+		"entry beside a Gateway":    {registryOnly + strings.Replace(gateway, "shop", "billing", 1), entry("."), "", "lost", "incomplete"},
+		"namespace is added":        {narrow, "", meshtest.Namespaces("billing") + allowWeb, "lost", "passed"},
+		"injection is turned off":   {narrow, namespaces, disabled, "lost", "incomplete"},
+		"namespace without mesh":    {registryOnly + disabled, wide, narrow, "lost", "passed"},
+		"namespace is removed":      {registryOnly, meshtest.Namespaces("billing") + entry("."), "", "lost", "passed"},
 	} {
 		for suffix, rest := range map[string]string{"": "", ", beside an application": unrelatedApplication} {
 			d := compareTexts(t, c.common+c.base+rest, c.common+c.head+rest, c.failOn)
@@ -134,12 +140,18 @@ func TestAssumedWorkloads(t *testing.T) {
 			}
 		}
 	}
-	for name, c := range map[string]struct{ head, failOn string }{
-		"Gateway without pods": {narrow + gateway, "lost"},
-		"total size":           {wide, "istiod>1MB"},
-		"memory":               {wide, "memory>50%"},
+	inRoot := strings.NewReplacer("shop", "istio-system").Replace
+	inDomain := func(name string) string {
+		return strings.Replace(allowWeb, "cluster.local", "old.example", 1) + meshtest.MeshConfig("trustDomain: "+name)
+	}
+	for name, c := range map[string]struct{ base, head, failOn string }{
+		"Gateway without pods": {narrow, narrow + gateway, "lost"},
+		"total size":           {narrow, wide, "istiod>1MB"},
+		"memory":               {narrow, wide, "memory>50%"},
+		"mesh-wide Sidecar":    {registryOnly + inRoot(imports("'*/*'")), registryOnly + inRoot(narrow), "lost"},
+		"trust domain":         {inDomain("old.example"), inDomain("new.example"), "lost"},
 	} {
-		checkSummary(t, name, string(compareTexts(t, narrow, c.head, c.failOn).Result), "incomplete")
+		checkSummary(t, name, string(compareTexts(t, c.base, c.head, c.failOn).Result), "incomplete")
 	}
 }
 

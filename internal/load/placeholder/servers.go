@@ -7,6 +7,8 @@ import (
 
 	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
@@ -82,7 +84,12 @@ func (r revisions) anyServices(clients sets.Set[string]) (out []*backend) {
 			ports[namespace][imported.port] = cmp.Or(ports[namespace][imported.port], imported.protocol)
 		}
 	}
-	for _, namespace := range sets.List(clients.Union(sets.KeySet(ports))) {
+	namespaces := clients.Union(sets.KeySet(ports))
+	withServices := clients.Union(sets.KeySet(r[0].services)).Delete(r[0].control.root)
+	if withServices.Len() == 1 { // nothing would distinguish "./*" from "*/*"
+		namespaces.Insert(unseen.PeerNamespace)
+	}
+	for _, namespace := range sets.List(namespaces) {
 		isKnown := slices.ContainsFunc(r, func(x *meshIndex) bool { return x.knowsServices(namespace) })
 		if isKnown || !isName(namespace) || r.isAddedOrRemoved(namespace) {
 			continue
@@ -125,6 +132,32 @@ func (r revisions) serverObjects(backends []*backend) (objects []load.Object) {
 	return objects
 }
 
+// headlessSlices repeats the endpoints of headless Services as EndpointSlices, without which sidecars get no listener for them.
+func headlessSlices(s *snapshot.Snapshot, servers []load.Object) (objects []load.Object) {
+	for _, o := range servers {
+		entry, isEndpoint := o.Obj.(*networkingv1.WorkloadEntry)
+		if !isEndpoint {
+			continue
+		}
+		svc := snapshot.Find(s.Services, serviceKey(entry.Namespace, entry.Name))
+		if svc == nil || svc.Spec.ClusterIP != corev1.ClusterIPNone {
+			continue
+		}
+		slice := &discoveryv1.EndpointSlice{
+			TypeMeta:    metav1.TypeMeta{APIVersion: "discovery.k8s.io/v1", Kind: "EndpointSlice"},
+			ObjectMeta:  marked(svc.Namespace, svc.Name+"-unknown-pods"),
+			AddressType: discoveryv1.AddressTypeIPv4, Endpoints: []discoveryv1.Endpoint{{Addresses: []string{entry.Spec.GetAddress()}}},
+		}
+		slice.Labels[discoveryv1.LabelServiceName] = svc.Name
+		for _, port := range svc.Spec.Ports {
+			target := cmp.Or(port.TargetPort.IntVal, port.Port)
+			slice.Ports = append(slice.Ports, discoveryv1.EndpointPort{Name: &port.Name, Protocol: &port.Protocol, Port: &target})
+		}
+		objects = append(objects, load.Object{Obj: slice})
+	}
+	return objects
+}
+
 // serverPolicyGaps reports the changed policies that can apply to assumed servers, unless the head already has a gap for them.
 func (r revisions) serverPolicyGaps(assumed []*backend, clients sets.Set[string]) []result.Gap {
 	base, head := r[0], r[1]
@@ -135,7 +168,9 @@ func (r revisions) serverPolicyGaps(assumed []*backend, clients sets.Set[string]
 		backends = append(backends, &backend{key: serviceKey(namespace, unseen.AnyService)})
 		delete(head.namespaces, namespace) // its labels might not show that it is injected
 	}
-	backends = slices.DeleteFunc(backends, func(b *backend) bool { return head.isSystemNamespace(b.key.Namespace) })
+	backends = slices.DeleteFunc(backends, func(b *backend) bool {
+		return head.isSystemNamespace(b.key.Namespace) || b.key.Namespace == unseen.PeerNamespace
+	})
 	identity := func(g result.Gap) [2]any { return [2]any{g.Code, inventory.KeyOf(g.Object)} }
 	return effect.Unmatched(head.policyGaps(base.index, backends), head.snap.Gaps, identity)
 }

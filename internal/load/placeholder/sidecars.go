@@ -67,16 +67,18 @@ func (r revisions) isAddedOrRemoved(namespace string) bool {
 	return false
 }
 
+var gatewayNamespaceName = regexp.MustCompile(`istio|ingress|egress|gateway|\b(edge|gw)\b`)
+
 // isExcluded reports the namespaces that get no assumed sidecar, whatever resources they have.
 func (r revisions) isExcluded(namespace string) bool {
 	if r[0].isSystemNamespace(namespace) || r.isAddedOrRemoved(namespace) {
 		return true
 	}
 	// Teams often store a Gateway with their application, and the namespace of an assumed gateway is only a guess.
-	isShared := namespace == metav1.NamespaceDefault ||
-		r.has(namespace, func(f *namespaceFacts) bool {
-			return f.hasApplication || !f.hasWorkloads && (f.hasService || f.hasSidecarResource)
-		})
+	isShared := namespace == metav1.NamespaceDefault || r.has(namespace, func(f *namespaceFacts) bool {
+		belongsToTeam := f.hasService || f.hasSidecarResource || f.hasClientConfig && !gatewayNamespaceName.MatchString(namespace)
+		return f.hasApplication || !f.hasWorkloads && belongsToTeam
+	})
 	return !isShared && r.has(namespace, func(f *namespaceFacts) bool { return f.hasGateway })
 }
 

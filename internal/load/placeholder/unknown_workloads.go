@@ -47,7 +47,7 @@ func withAssumed(s *snapshot.Snapshot, pods []snapshot.Pod, servers []load.Objec
 	if len(pods) == 0 {
 		return s
 	}
-	files := &load.Result{Objects: servers}
+	files := &load.Result{Objects: slices.Concat(servers, headlessSlices(s, servers))}
 	for i := range pods { // completion adds the namespace of each object, with the labels that discoverySelectors require
 		account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: pods[i].Namespace, Name: "default"}}
 		files.Objects = append(files.Objects, load.Object{Obj: account})
@@ -55,6 +55,7 @@ func withAssumed(s *snapshot.Snapshot, pods []snapshot.Pod, servers []load.Objec
 	complete.Apply(files, complete.Options{Overrides: s.Overrides, ControlPlane: overlay.ControlPlane(s)})
 	completed := files.Snapshot()
 	added := &snapshot.Snapshot{Pods: pods, Services: completed.Services, WorkloadEntries: completed.WorkloadEntries}
+	added.Slices = slices.DeleteFunc(completed.Slices, func(slice snapshot.EndpointSlice) bool { return len(slice.Endpoints) == 0 })
 	for _, ns := range completed.Namespaces {
 		if snapshot.Find(s.Namespaces, ns.Key()) == nil {
 			ns.Labels = union(ns.Labels, marked("", "").Labels)

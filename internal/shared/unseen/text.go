@@ -15,8 +15,11 @@ const (
 
 // Namespace describes a namespace, such as "namespace billing" or "any other namespace".
 func Namespace(name string) string {
-	if name == OtherNamespace {
+	switch name {
+	case OtherNamespace:
 		return otherNamespaceText
+	case PeerNamespace:
+		return "another namespace"
 	}
 	return namespacePrefix + name
 }

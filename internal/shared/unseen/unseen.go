@@ -13,6 +13,8 @@ import (
 const (
 	// OtherNamespace represents every namespace that the input does not mention.
 	OtherNamespace = "any-other-namespace"
+	// PeerNamespace has a server for sidecars that could otherwise call only their own namespace.
+	PeerNamespace = "another-assumed-namespace"
 	// SidecarName is the name of the assumed pod without labels, and the prefix of the others.
 	SidecarName = "any-sidecar"
 	// AnyService represents the Services of a namespace that has none in the input.
