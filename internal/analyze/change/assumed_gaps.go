@@ -37,9 +37,6 @@ type assumedEffects struct {
 // splitAssumed separates the findings of real workloads from those that only assumed workloads show.
 // The latter become gaps if they would fail the check, and otherwise warnings.
 func (a *Analysis) splitAssumed(comparison *reach.Comparison, findings []*finding) (proven []*finding, gaps []result.Gap) {
-	if !slices.ContainsFunc(comparison.Clients, (*reach.Client).IsAssumed) {
-		return findings, nil
-	}
 	d := a.diff()
 	effects := &assumedEffects{
 		comparison: comparison, causes: map[string]result.Ref{}, proven: sets.New[string](), byCause: map[result.Ref]*assumedEffect{},
@@ -118,7 +115,7 @@ func (x *assumedEffects) add(causes []string, host string, clients reach.Set, ou
 	}
 }
 
-// addTransportProblems adds the result of transportProblem for each changed cluster of a sidecar.
+// addTransportProblems adds the result of transportProblem for each changed cluster of a sidecar, or of a gateway that routes to it.
 func (x *assumedEffects) addTransportProblems(d *result.Diff) {
 	networks := x.comparison.Networks
 	audiences := map[string]reach.Set{}
@@ -133,13 +130,32 @@ func (x *assumedEffects) addTransportProblems(d *result.Diff) {
 		if _, known := audiences[c.Audience]; !known {
 			audiences[c.Audience] = x.clientsOf(d, c.Audience)
 		}
-		if !audiences[c.Audience].Empty() {
-			x.add(c.Inputs, c.Service, audiences[c.Audience], "would fail: "+problem, true)
+		var callers reach.Set
+		for id := range audiences[c.Audience].All {
+			if x.mayCall(x.comparison.Clients[id], c.Service) {
+				callers.Add(id)
+			}
+		}
+		if !callers.Empty() {
+			x.add(c.Inputs, c.Service, callers, "would fail: "+problem, true)
 		}
 	}
 }
 
-// clientsOf returns the workloads in an audience.
+// mayCall reports whether a client that has a cluster for a host can use it in both meshes. A gateway also needs a route.
+func (x *assumedEffects) mayCall(client *reach.Client, host string) bool {
+	if client.Kind != reach.GatewayClient {
+		return client.Kind == reach.Workload
+	}
+	for side, network := range x.comparison.Networks {
+		if !isRouteDestination(network.GatewayRoutes(client.Pods[side]), host) {
+			return false
+		}
+	}
+	return true
+}
+
+// clientsOf returns the workloads and gateways in an audience.
 func (x *assumedEffects) clientsOf(d *result.Diff, audience string) (clients reach.Set) {
 	position := slices.IndexFunc(d.Audiences, func(a result.Audience) bool { return a.ID == audience })
 	groups := sets.New(d.Audiences[position].Groups...)
@@ -152,7 +168,7 @@ func (x *assumedEffects) clientsOf(d *result.Diff, audience string) (clients rea
 		}
 	}
 	for _, client := range x.comparison.Clients {
-		if pod := client.Pods[reach.Head]; client.Kind == reach.Workload && pods.Has([2]string{pod.Namespace, pod.Name}) {
+		if pod := client.Pods[reach.Head]; pod != nil && pods.Has([2]string{pod.Namespace, pod.Name}) {
 			clients.Add(client.ID)
 		}
 	}

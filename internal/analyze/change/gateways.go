@@ -61,7 +61,7 @@ func (c *classifier) skipEgressGateway(v *verdict) {
 	}
 	routed, known := c.egress[svc]
 	if !known {
-		routed = len(c.byWorkload) > 0 && isRouteDestination(gateway.Proxy().View, network.Host(svc))
+		routed = len(c.byWorkload) > 0 && isRouteDestination(gateway.Proxy().View.VirtualServices, network.Host(svc))
 		c.egress[svc] = routed
 	}
 	if routed {
@@ -70,8 +70,8 @@ func (c *classifier) skipEgressGateway(v *verdict) {
 }
 
 // isRouteDestination reports whether a VirtualService routes to a host.
-func isRouteDestination(view *mesh.View, host string) bool {
-	for _, vs := range view.VirtualServices {
+func isRouteDestination(routes []*mesh.VirtualService, host string) bool {
+	for _, vs := range routes {
 		if routesTo(vs.Spec.GetHttp(), host) || routesTo(vs.Spec.GetTls(), host) || routesTo(vs.Spec.GetTcp(), host) {
 			return true
 		}

@@ -234,3 +234,19 @@ func (c *configCache) messagesOf(resources result.Resources) calls.Messages {
 		Overrides:   overridesOf(resources.RDS),
 	}
 }
+
+// GatewayRoutes returns the VirtualServices that are bound to a pod's Gateways. The pod can be nil.
+func (n *Network) GatewayRoutes(pod *Pod) (routes []*mesh.VirtualService) {
+	if !pod.IsGateway() {
+		return nil
+	}
+	scoper := n.configs.builder(pod.Proxy().View).scoper
+	merged := scoper.MergedGateway(pod.Proxy())
+	if merged == nil {
+		return nil
+	}
+	for _, name := range merged.Names {
+		routes = append(routes, scoper.GatewayVirtualServices(pod.Namespace, name)...)
+	}
+	return routes
+}

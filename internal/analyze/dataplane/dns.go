@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
 
 // dnsHop resolves the host of a request as the client's pod does. Names outside the cluster are
@@ -236,8 +237,10 @@ func cutLastLabel(host string) (rest, label string) {
 func (n *Network) serviceRecords(client *mesh.Proxy, svc *Service, registered *mesh.Service, pod string) ([]calls.Endpoint, Reason) {
 	switch {
 	case pod != "":
+		_, hasUnknownPods := inventory.AssumedBackend(n.Mesh.Snapshot, n.Host(svc)) // they can have any name
 		for _, record := range svc.addressRecords() {
-			if svc.Headless() && (pod == n.hostname(svc, &record) || pod == strings.ReplaceAll(record.Address.Addr().String(), ".", "-")) {
+			hasName := pod == n.hostname(svc, &record) || pod == strings.ReplaceAll(record.Address.Addr().String(), ".", "-")
+			if svc.Headless() && (hasName || hasUnknownPods) {
 				return []calls.Endpoint{record}, ""
 			}
 		}

@@ -70,7 +70,15 @@ func TestAssumedWorkloads(t *testing.T) {
 		server   = namespaces + services + meshtest.Workload{Name: "billing/api"}.String()
 		gateway  = object("Gateway", "shop/public", "selector: {istio: ingressgateway}",
 			"servers: [{port: {number: 80, name: http, protocol: HTTP}, hosts: [shop.example]}]")
+		exposed = object("VirtualService", "shop/public", "hosts: [shop.example], gateways: [public]",
+			"http: [{route: [{destination: {host: api.billing.svc.cluster.local}}]}]")
+		gatewayPlaintext = object("DestinationRule", "shop/api", "host: api.billing.svc.cluster.local",
+			"workloadSelector: {matchLabels: {istio: ingressgateway}}, trafficPolicy: {tls: {mode: DISABLE}}")
 	)
+	caller := func(address string) string {
+		return object("Deployment", "shop/web", "selector: {matchLabels: {app: web}}",
+			"template: {metadata: {labels: {app: web}}, spec: {containers: [{name: a, image: a, env: [{name: DB_HOST, value: '"+address+"'}]}]}}")
+	}
 	for name, c := range map[string]struct{ common, base, head, failOn, want string }{
 		"new import is a difference": {"", narrow, wide, "", "failed"},
 		"new import breaks nothing":  {registryOnly, narrow, wide, "lost,unreachable,rerouted,admitted,finding,unsafe-order", "passed"},
@@ -119,6 +127,15 @@ func TestAssumedWorkloads(t *testing.T) {
 		"first label for a server": {
 			strictMesh + services + meshtest.Workload{Name: "billing/api"}.String() + web,
 			unlabeled, strings.Replace(namespaces, "istio-injection", "a", 1), "lost", "failed",
+		},
+		"gateway sends plaintext":           {services + gateway + exposed, "", gatewayPlaintext, "lost", "passed"},
+		"gateway sends plaintext to STRICT": {strictMesh + services + gateway + exposed, "", gatewayPlaintext, "lost", "incomplete"},
+		"gateway has no route to STRICT": {
+			strictMesh + services + gateway + strings.Replace(exposed, "api.", "other.", 1), "", gatewayPlaintext, "lost", "passed",
+		},
+		"new call to an unknown pod": {namespaces + headless, caller(""), caller("db-0.db.billing:5432"), "lost,unreachable", "passed"},
+		"unknown pod loses its name": {
+			namespaces + caller("db-0.db.billing:5432"), headless, strings.Replace(headless, "clusterIP: None, ", "", 1), "lost", "incomplete",
 		},
 		"import by name":            {registryOnly + web + entry("shop"), wide, imports("./*, billing/cards.example"), "lost", "passed"},
 		"lost import of everything": {registryOnly, imports("'*/*'"), narrow, "lost", "incomplete"},
