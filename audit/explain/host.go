@@ -46,7 +46,8 @@ func Host(m *mesh.Mesh, host string) *result.HostReport {
 			if !sidecar.IsZero() {
 				g.sidecars[sidecar] = true
 			}
-			g.Proxies, g.workloads[cmp.Or(unseen.For(p.Pod), nameOf(p))] = append(g.Proxies, p.Namespace+"/"+p.QualifiedName()), true
+			g.Proxies = append(g.Proxies, p.Namespace+"/"+p.QualifiedName())
+			g.workloads[cmp.Or(unseen.For(p.Pod), nameOf(p))] = true
 		}
 	}
 	if out.Host == "" {

@@ -51,7 +51,10 @@ func (a *Analysis) splitAssumed(comparison *reach.Comparison, findings []*findin
 		}
 	}
 	for _, f := range findings {
-		if outcome, blocks := a.assumedOutcome(&f.CallChange); f.key.isAssumed && outcome != "" {
+		if !f.key.isAssumed {
+			continue
+		}
+		if outcome, blocks := a.assumedOutcome(&f.CallChange); outcome != "" {
 			effects.add(f.Causes, f.key.host, f.clients, outcome, blocks)
 		}
 	}
@@ -161,10 +164,11 @@ func (x *assumedEffects) clientsOf(d *result.Diff, audience string) (clients rea
 	groups := sets.New(d.Audiences[position].Groups...)
 	pods := sets.New[[2]string]()
 	for i := range d.Groups {
+		if !groups.Has(d.Groups[i].ID) {
+			continue
+		}
 		for _, name := range d.Groups[i].Proxies {
-			if groups.Has(d.Groups[i].ID) {
-				pods.Insert([2]string{d.Groups[i].Namespace, name})
-			}
+			pods.Insert([2]string{d.Groups[i].Namespace, name})
 		}
 	}
 	for _, client := range x.comparison.Clients {

@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
@@ -32,7 +33,8 @@ func isAssumedServer(network *dataplane.Network, host string) bool {
 func isOfAssumedSidecar(edit result.GeneratedEdit) bool {
 	ref := edit.Ref()
 	isOneSided := edit.Base.IsZero() || edit.Head.IsZero()
-	return edit.Assumed && isOneSided && (ref.Kind == "Namespace" || ref.Kind == "Pod" && strings.HasPrefix(ref.Name, unseen.SidecarName))
+	isSidecarPod := ref.Kind == "Pod" && strings.HasPrefix(ref.Name, unseen.SidecarName)
+	return edit.Assumed && isOneSided && (ref.Kind == "Namespace" || isSidecarPod)
 }
 
 // isAssumed reports whether only an assumed sidecar or server shows a verdict.
@@ -97,7 +99,11 @@ func (c *classifier) losesPlaceholder(v *verdict) bool {
 		return false
 	}
 	after := c.Networks[reach.Head].Service(before.Namespace, before.Name)
-	return after == nil || after.Placeholder() && before.Port(v.Request.Port) != nil && after.Port(v.Request.Port) == nil
+	if after == nil {
+		return true
+	}
+	losesPort := before.Port(v.Request.Port) != nil && after.Port(v.Request.Port) == nil
+	return after.Placeholder() && losesPort
 }
 
 // isForEntries reports whether a namespace has ServiceEntries but no Sidecar. Those entries are then the likely reason to import it.
@@ -128,7 +134,7 @@ func expectsMutualTLS(network *dataplane.Network, host string) bool {
 	}
 	for i := range snap.AuthorizationPolicies {
 		p := &snap.AuthorizationPolicies[i]
-		if p.Spec.GetTargetRef() == nil && len(p.Spec.GetTargetRefs()) == 0 && mightApply(p.Namespace, p.Spec.GetSelector().GetMatchLabels()) {
+		if len(scope.TargetRefs(p.Spec)) == 0 && mightApply(p.Namespace, p.Spec.GetSelector().GetMatchLabels()) {
 			return true
 		}
 	}
@@ -156,19 +162,24 @@ func mayBeInMesh(network *dataplane.Network, namespace string) bool {
 	}
 	ns := snapshot.Find(snap.Namespaces, snapshot.Key{Kind: "Namespace", Name: namespace})
 	hasAssumedSidecar := snapshot.Find(snap.Pods, snapshot.Key{Kind: "Pod", Namespace: namespace, Name: unseen.SidecarName}) != nil
-	return hasAssumedSidecar || ns != nil && (injection.Requested(ns.Labels) || snapshot.RequestsAmbient(ns.Labels, nil))
+	isLabeled := ns != nil && (injection.Requested(ns.Labels) || snapshot.RequestsAmbient(ns.Labels, nil))
+	return hasAssumedSidecar || isLabeled
 }
 
 // transportProblem describes a change to a cluster's TLS mode that the unknown pods of its Service might reject.
 // No trace shows that, because a placeholder has no proxy. It returns "" for any other change.
 func transportProblem(head *dataplane.Network, c *result.Change) string {
+	if c.Type != "cds" || len(c.After) != 1 {
+		return ""
+	}
 	isNewSubset := c.Kind == result.Gained && envoy.ParseClusterName(c.Resource).Subset != ""
-	if c.Type != "cds" || len(c.After) != 1 || len(c.Before) != 1 && !isNewSubset {
+	// For a Service that becomes headless, the mode follows from its real pods.
+	changesMode := len(c.Before) == 1 && c.Before[0].TLS != c.After[0].TLS && c.Before[0].Type == c.After[0].Type
+	if !isNewSubset && !changesMode {
 		return ""
 	}
 	key, isAssumed := inventory.AssumedBackend(head.Mesh.Snapshot, c.Service)
-	// For a Service that becomes headless, the mode follows from its real pods.
-	if !isAssumed || !isNewSubset && (c.Before[0].TLS == c.After[0].TLS || c.Before[0].Type != c.After[0].Type) {
+	if !isAssumed {
 		return ""
 	}
 	switch c.After[0].TLS {

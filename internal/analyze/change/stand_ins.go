@@ -288,7 +288,8 @@ func (s *standIns) isWorse(d *reach.Difference, sendsTCP bool) bool {
 // stopsEarlier reports whether a denied request no longer arrives at the policy as it did.
 func stopsEarlier(before, after *dataplane.Path) bool {
 	failsEarlier := after.Outcome.Failed() && !isDenied(after)
-	return failsEarlier || before.Backend().Host != "" && after.Backend().Host == "" || losesIdentity(before, after)
+	losesBackend := before.Backend().Host != "" && after.Backend().Host == ""
+	return failsEarlier || losesBackend || losesIdentity(before, after)
 }
 
 // clientsFor returns the stand-ins of a client.

@@ -236,11 +236,13 @@ func cutLastLabel(host string) (rest, label string) {
 // serviceRecords returns the records of a Service, or of one of its pods.
 func (n *Network) serviceRecords(client *mesh.Proxy, svc *Service, registered *mesh.Service, pod string) ([]calls.Endpoint, Reason) {
 	switch {
+	case pod != "" && !svc.Headless():
+		return nil, NoSuchHost
 	case pod != "":
 		_, hasUnknownPods := inventory.AssumedBackend(n.Mesh.Snapshot, n.Host(svc)) // they can have any name
 		for _, record := range svc.addressRecords() {
 			hasName := pod == n.hostname(svc, &record) || pod == strings.ReplaceAll(record.Address.Addr().String(), ".", "-")
-			if svc.Headless() && (hasName || hasUnknownPods) {
+			if hasName || hasUnknownPods {
 				return []calls.Endpoint{record}, ""
 			}
 		}

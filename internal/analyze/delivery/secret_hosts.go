@@ -35,8 +35,9 @@ func (h *SecretHosts) hide(host string) string {
 	case h.templates[hidden] != "":
 		return h.templates[hidden]
 	}
+	placeholders := sets.List(sets.KeySet(h.values))
 	for _, value := range h.secrets.values {
-		for _, placeholder := range sets.List(sets.KeySet(h.values)) {
+		for _, placeholder := range placeholders {
 			if h.values[placeholder] == value {
 				hidden = strings.ReplaceAll(hidden, value, placeholder)
 			}

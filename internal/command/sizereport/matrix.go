@@ -218,7 +218,8 @@ func visibility(titles []string, computations ...*audit.Computation) htmlreport.
 			columns = append(columns, x.label(c.Audit.Services[i].Namespace))
 		}
 	}
-	if columns = sortLabels(columns); len(columns) == 0 || computations[0].Audit.RunningProxies() == 0 {
+	columns = sortLabels(columns)
+	if len(columns) == 0 || computations[0].Audit.RunningProxies() == 0 {
 		return htmlreport.Section{}
 	}
 	section := htmlreport.Section{

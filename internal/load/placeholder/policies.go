@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	networking "istio.io/api/networking/v1alpha3"
-	typev1beta1 "istio.io/api/type/v1beta1"
 	k8snetworkingv1 "k8s.io/api/networking/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
 )
 
 // policy is a resource that applies to workloads by selector and can block their requests.
@@ -47,15 +47,9 @@ func (x *index) addNetworkPolicy(ref result.Ref, spec *k8snetworkingv1.NetworkPo
 	x.addPolicy(ref, selector, []any{spec.PodSelector, spec.Ingress})
 }
 
-type targetedPolicy interface {
-	GetSelector() *typev1beta1.WorkloadSelector
-	GetTargetRef() *typev1beta1.PolicyTargetReference
-	GetTargetRefs() []*typev1beta1.PolicyTargetReference
-}
-
 // addUntargetedPolicy skips a policy that is attached to a gateway or waypoint.
-func (x *index) addUntargetedPolicy(ref result.Ref, spec targetedPolicy) {
-	if spec.GetTargetRef() == nil && len(spec.GetTargetRefs()) == 0 {
+func (x *index) addUntargetedPolicy(ref result.Ref, spec scope.Policy) {
+	if len(scope.TargetRefs(spec)) == 0 {
 		x.addPolicy(ref, spec.GetSelector().GetMatchLabels(), spec)
 	}
 }

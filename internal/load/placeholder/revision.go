@@ -124,9 +124,14 @@ func (x *meshIndex) isSystemNamespace(name string) bool {
 
 func (x *meshIndex) addWorkload(namespace string, podLabels map[string]string) {
 	x.podLabels[namespace] = append(x.podLabels[namespace], podLabels)
-	if podLabels[snapshot.PlaceholderLabel] == "" && podLabels["gateway.istio.io/managed"] == "" {
+	if !isSynthesized(podLabels) {
 		x.in(namespace).hasWorkloads = true
 	}
+}
+
+// isSynthesized reports whether labels belong to a placeholder, or to a resource that istiod deploys for a Gateway.
+func isSynthesized(labels map[string]string) bool {
+	return labels[snapshot.PlaceholderLabel] != "" || labels["gateway.istio.io/managed"] != ""
 }
 
 func (x *meshIndex) indexServices() {

@@ -103,9 +103,7 @@ func (r revisions) anyServices(clients sets.Set[string]) (out []*backend) {
 }
 
 func (x *meshIndex) knowsServices(namespace string) bool {
-	isReal := func(s *corev1.Service) bool {
-		return s.Labels[snapshot.PlaceholderLabel] == "" && s.Labels["gateway.istio.io/managed"] == ""
-	}
+	isReal := func(s *corev1.Service) bool { return !isSynthesized(s.Labels) }
 	return x.in(namespace).hasWorkloads || slices.ContainsFunc(x.services[namespace], isReal)
 }
 
