@@ -51,7 +51,7 @@ func TestDiffCallers(t *testing.T) {
 		"a VirtualService split in two": {
 			behind(toCart + ", " + toInfo), behind(toInfo) + routed("shop-cart", "a.example.com", toCart), []string{"--fail-on", "unsafe-order"}, plugin.ExitOK,
 			`Apply VirtualService web/shop-cart before you apply VirtualService web/shop\. Otherwise, requests to a\.example\.com/cart are affected: ` +
-				`routed to info\S+ Safe order: 1\. apply VirtualService web/shop-cart 2\. apply VirtualService web/shop`,
+				`routed to info\S+ Suggested order: 1\. apply VirtualService web/shop-cart 2\. apply VirtualService web/shop`,
 		},
 		"a policy renamed": {
 			pair + onlyWeb, pair + strings.Replace(onlyWeb, "{name: srv,", "{name: callers,", 1) + strict, []string{"--fail-on", "unsafe-order"}, plugin.ExitOK, "",

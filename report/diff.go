@@ -269,7 +269,7 @@ func (w *diffWriter) order() {
 	if len(order.Steps) == 0 { // no order could be verified
 		return
 	}
-	p.Text("Safe order:")
+	p.Text("Suggested order:")
 	printFirst(p.Indent(), w.view.stepTexts(), w.o.All, diffSteps, p.Indent().Text)
 }
 

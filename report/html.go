@@ -148,7 +148,7 @@ func (v *diffView) orderSection() htmlreport.Section {
 	if v.Order.Unsafe != "" {
 		section.Text = "No order is safe: " + v.Order.Unsafe
 	} else if len(v.Order.Steps) > 0 {
-		section.Listings = []htmlreport.Listing{{Title: "Safe order", Code: strings.Join(v.stepTexts(), "\n"), Open: true}}
+		section.Listings = []htmlreport.Listing{{Title: "Suggested order", Code: strings.Join(v.stepTexts(), "\n"), Open: true}}
 	}
 	return section
 }

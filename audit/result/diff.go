@@ -325,7 +325,7 @@ type Change struct {
 // Order is a sequence for applying the change without dropping traffic. It is omitted if every order is safe.
 type Order struct {
 	Hazards []Hazard `json:"hazards,omitempty"`
-	Steps   []Step   `json:"steps,omitempty"` // the resources whose order matters, in a safe order
+	Steps   []Step   `json:"steps,omitempty"` // the resources whose order matters, in the suggested order
 	// If every apply order drops traffic, the reason.
 	Unsafe string `json:"unsafe,omitempty"`
 }
