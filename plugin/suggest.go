@@ -64,7 +64,7 @@ Exit codes:
   1  --check found a host in use that the client's Sidecar does not import.
   2  Invalid usage or unusable traffic data, or --update refused and wrote nothing.
   3  The input is incomplete, Prometheus could not be read, --update wrote only some changes, or
-     --check found new, unanswered traffic to a host that it cannot name.`
+     --check found traffic that began to fail, and cannot name its host.`
 
 const suggestExample = `  # Try it on the demo mesh, which includes traffic data
   kubectl mesh-audit suggest --demo

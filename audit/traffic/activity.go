@@ -23,40 +23,9 @@ type Activity struct {
 }
 
 // activityOf is zero for other traffic, and for data without dates.
-func activityOf(r *Record, end time.Time) (a Activity) {
-	if !r.Passthrough && !r.DestinationOnly {
-		return a
-	}
-	type key struct {
-		kind     savedtraffic.Activity
-		protocol protocol
-	}
-	var present Days
-	days := map[key]Days{}
-	for i := range r.sightings {
-		if seen := &r.sightings[i]; seen.activity != "" {
-			days[key{seen.activity, seen.protocol}] |= Days(seen.period.dates.DaysBefore(end))
-		} else if seen.source.format == metricsFormat {
-			present |= Days(seen.period.dates.DaysBefore(end))
-		}
-	}
-	for _, p := range []protocol{unknownProtocol, httpProtocol, tcpProtocol} {
-		sent := days[key{savedtraffic.Sent, p}]
-		if sent == 0 { // the store might have only the bytes that the client received
-			sent = days[key{savedtraffic.Answered, p}]
-		}
-		measured := days[key{savedtraffic.Measured, p}]
-		a.Sent |= sent
-		a.Failed |= sent&measured&^days[key{savedtraffic.Answered, p}] | days[key{savedtraffic.Denied, p}]
-		a.Measured = a.Measured || measured != 0
-	}
-	if a.Sent == 0 && !a.Measured {
-		a.Sent = present
-	} else if r.blackHole {
-		a.Failed = a.Sent
-		a.Measured = true
-	}
-	return a
+func activityOf(r *Record, end time.Time) Activity {
+	h := historyOf(r, end)
+	return Activity{Sent: Days(h.Sent.DaysBefore(end)), Failed: Days(h.Failed.DaysBefore(end)), Measured: h.Measured}
 }
 
 // lastPassthrough returns Use.End, Use.Quiet and Use.Answered for a record with dates.

@@ -86,7 +86,8 @@ func (c *SidecarCheck) weigh(r Record, all []Record, proxy *mesh.Proxy, s *scope
 	}
 	entry, isAcknowledged := c.Acknowledgment(s.Sidecar.Annotations, proxy, r)
 	showsAnswer := func(other Record) bool {
-		return other.Answered && (other.Port == r.Port || other.Port == 0 || r.Port == 0)
+		isCurrent := other.Quiet <= r.Quiet+timeline.Day
+		return other.Answered && isCurrent && (other.Port == r.Port || other.Port == 0 || r.Port == 0)
 	}
 	switch {
 	case isAcknowledged:

@@ -7,6 +7,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/shared/ignore"
+	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
 )
 
 // findPlaintext reports new plaintext from an unknown client. Passthrough traffic looks like that to a server in PERMISSIVE mode.
@@ -25,16 +27,11 @@ func (s *signFinder) findPlaintext(scoped []*target) {
 			isImported := func(host string) bool { return t.scopes[0].Service(host) != nil }
 			return t.scopes[0].View.ServicesByHost(r.Host) == nil || slices.ContainsFunc(use.Hosts, isImported)
 		})
-		isNew := func(age time.Duration) bool {
-			return slices.ContainsFunc(omitting, func(t *target) bool {
-				return slices.ContainsFunc(t.clients, func(c *client) bool { return c.beganRecently(age) })
-			})
-		}
-		age := beginning(use.Activity.Failed)
-		isDenied := use.Activity.Failed&lastDay != 0 && isNew(age) && !s.isLogged(r.Host)
-		// A passthrough connection is counted only when it closes, so a client can lack a series.
-		lacksClient := isDenied && !s.findDeniedClients(r.Host, age, omitting)
-		if lacksClient || isNew(use.Age) {
+		isNew := slices.ContainsFunc(omitting, func(t *target) bool {
+			return slices.ContainsFunc(t.clients, func(c *client) bool { return c.beganRecently(use.Age) })
+		})
+		lacksClient := use.Activity.Failed&lastDay != 0 && !s.isLogged(r.Host) && s.checkDenial(&r, omitting)
+		if lacksClient || isNew {
 			namespace := omitting[0].scopes[0].View.ServicesByHost(r.Host)[0].Namespace
 			servers[r.Host] = PlaintextServer{namespace, r.Host, lacksClient || servers[r.Host].Denied}
 		}
@@ -43,11 +40,11 @@ func (s *signFinder) findPlaintext(scoped []*target) {
 	signs.Plaintext = sortedKeys(servers)
 	for _, host := range signs.Plaintext {
 		signs.PlaintextServers = append(signs.PlaintextServers, servers[host])
-		verb := "receive"
+		change := "receive plaintext from an unknown client in the last 7 days"
 		if servers[host].Denied {
-			verb = "deny"
+			change = "deny plaintext from an unknown client"
 		}
-		text := host + " began to " + verb + " plaintext from an unknown client in the last 7 days. The client's Sidecar might omit this host."
+		text := host + " began to " + change + ". The client's Sidecar might omit this host."
 		s.warnf("%s", text)
 		if servers[host].Denied && s.CheckOnly {
 			s.block(UnnamedHostGap, result.Ref{}, text)
@@ -55,37 +52,69 @@ func (s *signFinder) findPlaintext(scoped []*target) {
 	}
 }
 
-// isLogged reports whether a log identifies a client that sent passthrough traffic to a host.
+// isLogged reports whether a log identifies a client that still sends passthrough traffic to a host.
 func (s *signFinder) isLogged(host string) bool {
 	return slices.ContainsFunc(s.dependencies.Observations(), func(o dependency.Observation) bool {
-		return o.Logged && o.Passthrough && slices.ContainsFunc(o.Records, func(r dependency.Record) bool { return r.Host == host })
+		isCurrent := o.Logged && o.Passthrough && o.Quiet <= 2*timeline.Day
+		return isCurrent && slices.ContainsFunc(o.Records, func(r dependency.Record) bool { return r.Host == host })
 	})
+}
+
+// suspect is a client whose Sidecar omits a server that began to deny plaintext.
+type suspect struct {
+	*target
+	client *client
+	age    time.Duration // of the denial
+}
+
+// checkDenial reports the clients that might send the plaintext which a server denies. It returns true if there must be one,
+// but the metrics show none. A passthrough connection is counted only when it closes, so a client can lack a series.
+func (s *signFinder) checkDenial(r *traffic.Record, omitting []*target) (lacksClient bool) {
+	h := s.dependencies.Coverage().History(r)
+	var suspects []suspect
+	for _, t := range omitting {
+		for _, c := range t.clients {
+			days := s.daysOf(t, c)
+			days.inherited = timeline.Set{}
+			if f := days.latestFailure(h); f.isNew && c.coverage.Age > 0 {
+				suspects = append(suspects, suspect{t, c, f.age})
+			}
+		}
+	}
+	if len(suspects) == 0 || s.findDeniedClients(r.Host, suspects) {
+		return false
+	}
+	sent := sentTraffic{destination: r.Host, end: s.end}
+	for _, t := range omitting {
+		entry, found := ignore.Find(t.applied.Annotations[result.IgnoreAnnotation], traffic.UnknownClient, r.Host, 0, sent.end)
+		if found {
+			s.addAcknowledged(AcknowledgedTraffic{s.findingOf(t, traffic.UnknownClient), r.Host, entry.Reason})
+			return false
+		}
+	}
+	s.offerAnnotation(suspects[0].target, s.findingOf(suspects[0].target, traffic.UnknownClient), traffic.UnknownClient, sent)
+	return true
 }
 
 // findDeniedClients reports the possible senders of the plaintext that a server denies. They get a response, so their metrics look
 // healthy. Clients whose passthrough traffic is new are the more likely senders.
-func (s *signFinder) findDeniedClients(host string, age time.Duration, omitting []*target) (found bool) {
-	type sender struct {
-		*target
-		client *client
-	}
-	var newSenders, others []sender
-	for _, t := range omitting {
-		for _, c := range t.clients {
-			observed, _ := s.usableLogs(c, s.passthrough[c])
-			_, isAcknowledged := t.acknowledgment(c, s.currentUnknown())
-			i := slices.IndexFunc(observed, func(o dependency.Observation) bool {
-				return isUnnamedSeries(o) && sentDays(&o)&lastDay != 0
-			})
-			switch {
-			case i < 0, !c.beganRecently(age), isExplained(c, &observed[i], age, observed):
-			case isAcknowledged && observed[i].Age != age: // its entry must not hide the outage of another client
-				others = append(others, sender{t, c})
-			case c.beganRecently(observed[i].Age):
-				newSenders = append(newSenders, sender{t, c})
-			default:
-				others = append(others, sender{t, c})
-			}
+func (s *signFinder) findDeniedClients(host string, suspects []suspect) (found bool) {
+	var newSenders, others []suspect
+	for _, one := range suspects {
+		c := one.client
+		observed, _ := s.usableLogs(c, s.passthrough[c])
+		_, isAcknowledged := one.acknowledgment(c, s.currentUnknown())
+		i := slices.IndexFunc(observed, func(o dependency.Observation) bool {
+			return isUnnamedSeries(o) && sentDays(&o)&lastDay != 0
+		})
+		switch {
+		case i < 0, isExplained(c, &observed[i], one.age, observed):
+		case isAcknowledged && observed[i].Age != one.age: // its entry must not hide the outage of another client
+			others = append(others, one)
+		case observed[i].Age == one.age, c.beganRecently(observed[i].Age):
+			newSenders = append(newSenders, one)
+		default:
+			others = append(others, one)
 		}
 	}
 	if len(newSenders) == 0 {

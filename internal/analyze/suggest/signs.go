@@ -2,25 +2,23 @@ package suggest
 
 import (
 	"cmp"
-	"net/netip"
 	"slices"
 	"time"
 
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
-	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
 )
 
 // Signs are the traces of omitted hosts that do not identify both the client and the host, and the clients that can leave no trace.
 type Signs struct {
 	// Clients that send passthrough or black hole traffic to a host that the traffic data does not name.
 	Unnamed []UnnamedTraffic `json:"unnamed,omitempty"`
-	// Services that a Sidecar omits, and that began to receive plaintext from an unknown client in the last 7 days.
+	// Services that a Sidecar omits, and that began to receive plaintext from an unknown client in the last 7 days, or that still deny it.
 	Plaintext []string `json:"plaintext,omitempty"`
 	// The same Services, with their namespaces.
 	PlaintextServers []PlaintextServer `json:"plaintextServers,omitempty"`
@@ -38,18 +36,25 @@ type Signs struct {
 	UnreadLogs []UnreadLog `json:"unreadLogs,omitempty"`
 }
 
-// UnnamedTraffic is new traffic that no imported host matches.
+// UnnamedTraffic is traffic that no imported host matches, and that might be an outage.
 type UnnamedTraffic struct {
 	Finding
 	// True if the traffic goes to the black hole, or gets no bytes back.
 	Unanswered bool `json:"unanswered,omitempty"`
 	// A Service that the Sidecar omits, and that began to deny plaintext requests from an unknown client.
 	DeniedBy string `json:"deniedBy,omitempty"`
-	// The logged address, if it cannot be resolved because the input lacks the cluster's addresses.
+	// The logged address, if the input does not show which host has it.
 	Address string `json:"address,omitempty"`
+	// The hosts that the Sidecar omits, and that might have that address.
+	Candidates []string `json:"candidates,omitempty"`
 	// Label selector for the client's pods; empty if they have no common labels.
 	Selector string `json:"selector,omitempty"`
+
+	needsCluster bool
 }
+
+// NeedsCluster reports whether a candidate is a Service, whose address the cluster would show.
+func (u UnnamedTraffic) NeedsCluster() bool { return u.needsCluster }
 
 // PlaintextServer is a Service that began to receive plaintext from an unknown client.
 type PlaintextServer struct {
@@ -63,7 +68,7 @@ type PlaintextServer struct {
 type TrafficNote struct {
 	Namespace string `json:"namespace"`
 	Client    string `json:"client"` // as "namespace/workload"
-	// The host that the Sidecar omits, if the data names it. Traffic without a host began in the last 7 days.
+	// The host that the Sidecar omits, if the data names it. Traffic without a host began or failed in the last 7 days.
 	Host string `json:"host,omitempty"`
 	// True if the traffic to the host stopped more than 8 days ago. Without a host, it has not failed in the last day.
 	Ended bool `json:"ended,omitempty"`
@@ -102,22 +107,18 @@ const (
 type signFinder struct {
 	*dailyCheck
 	passthrough    map[*client][]dependency.Observation
-	end            time.Time                // of the metrics
-	namespaceAges  map[string]time.Duration // the longest time for which a client of each namespace was observed
-	formerFailures map[string]traffic.Days  // of the clients that no longer exist, by namespace
+	end            time.Time                 // of the metrics
+	formerFailures map[string][]timeline.Set // of the clients that no longer exist, by namespace
 }
 
 func (dc *dailyCheck) newSignFinder() *signFinder {
 	s := &signFinder{
 		dailyCheck: dc, passthrough: dc.passthroughByClient(dc.invocation), end: dc.traffic.End(),
-		namespaceAges: map[string]time.Duration{}, formerFailures: map[string]traffic.Days{},
-	}
-	for _, c := range dc.sidecarClients() {
-		s.namespaceAges[c.namespace] = max(s.namespaceAges[c.namespace], c.coverage.Age)
+		formerFailures: map[string][]timeline.Set{},
 	}
 	for _, o := range dc.dependencies.Observations() {
 		if isUnnamedSeries(o) && len(o.Clients) == 0 {
-			s.formerFailures[o.Namespace] |= o.Activity.Failed
+			s.formerFailures[o.Namespace] = append(s.formerFailures[o.Namespace], dc.dependencies.Coverage().History(o.Record).Failed)
 		}
 	}
 	return s
@@ -235,18 +236,19 @@ func (s *signFinder) checkPassthrough(t *target, c *client, observed []dependenc
 	for i := range observed {
 		o := &observed[i]
 		if o.Host != unknownHost {
-			if s.mightBeOmittedService(c, o) {
-				s.addUnnamed(t, c, UnnamedTraffic{Address: withPort(o.Host, o.Port)}, sentTraffic{o.Host, o.Port, o.End, o.Quiet})
-			}
+			s.checkAddress(t, c, o, observed)
 			if o.BlackHole && len(o.Records) == 0 && c.beganRecently(o.Age) {
 				s.addNote(TrafficNote{Namespace: c.namespace, Client: c.id(), Blocked: o.Host})
 			}
 			continue
 		}
-		state, age := s.stateOf(c, o)
+		state, age := s.stateOf(t, c, o)
 		witnesses := observed
 		if o.BlackHole {
 			witnesses = s.blackHoleLines(t, c, observed, isLogged)
+		}
+		if state == failing {
+			witnesses = slices.DeleteFunc(slices.Clone(witnesses), func(line dependency.Observation) bool { return !isCurrentFailure(line) })
 		}
 		if isExplained(c, o, age, witnesses) {
 			hasPartialLog := !isLogged && slices.ContainsFunc(witnesses, namesDestination)
@@ -289,19 +291,6 @@ func (dc *dailyCheck) addNote(note TrafficNote) {
 	}
 }
 
-// mightBeOmittedService reports a private address that manifests cannot resolve, on the port of a Service that the client does not import.
-func (dc *dailyCheck) mightBeOmittedService(c *client, o *dependency.Observation) bool {
-	address, err := netip.ParseAddr(o.Host)
-	isUnresolved := err == nil && naming.MightBeInCluster(address) && len(o.Records) == 0
-	if !isUnresolved || dc.snap.Running() || o.Quiet >= dependency.EndedAfter {
-		return false
-	}
-	s := dc.base.scopeOf(c.samples[0])
-	return slices.ContainsFunc(dc.imports.Unscoped(c.samples[0]).Services, func(svc *scope.Service) bool {
-		return svc.Kubernetes && svc.Port(o.Port) != nil && s.Service(svc.Host) == nil
-	})
-}
-
 // addUnnamed reports traffic to an address, or to ignore.Unknown, unless the Sidecar acknowledges it.
 func (dc *dailyCheck) addUnnamed(t *target, c *client, u UnnamedTraffic, sent sentTraffic) {
 	u.Finding = dc.findingOf(t, c.id())
@@ -313,7 +302,10 @@ func (dc *dailyCheck) addUnnamed(t *target, c *client, u UnnamedTraffic, sent se
 	if u.Selector == "" {
 		u.Selector = labels.Set(commonLabels(c)).String()
 	}
-	if slices.Contains(dc.report.Signs.Unnamed, u) {
+	isSame := func(other UnnamedTraffic) bool {
+		return other.Finding == u.Finding && other.Unanswered == u.Unanswered && other.DeniedBy == u.DeniedBy && other.Address == u.Address
+	}
+	if slices.ContainsFunc(dc.report.Signs.Unnamed, isSame) {
 		return
 	}
 	dc.report.Signs.Unnamed = append(dc.report.Signs.Unnamed, u)
@@ -327,13 +319,15 @@ func (dc *dailyCheck) addUnnamed(t *target, c *client, u UnnamedTraffic, sent se
 
 func (u UnnamedTraffic) String() string {
 	if u.Address != "" {
-		return u.Client + " sends passthrough or black hole traffic to " + u.Address + ", which might be the address of a Service"
+		return u.Client + " sends passthrough or black hole traffic to " + u.Address + ", which might be the address of " +
+			examples(u.Candidates)
 	}
 	if u.DeniedBy != "" {
 		return u.DeniedBy + " began to deny plaintext requests, which might be the passthrough traffic of " + u.Client
 	}
 	if u.Unanswered {
-		return u.Client + " began to send traffic to an unnamed host in the last 7 days, and gets no response"
+		return u.Client + " began to send traffic to an unnamed host, and gets no response"
 	}
-	return u.Client + " began to send passthrough or black hole traffic to an unnamed host in the last 7 days"
+	return u.Client + " began to send passthrough or black hole traffic to an unnamed host, " +
+		"and the data does not show whether it gets responses"
 }

@@ -244,5 +244,10 @@ func durationText(d time.Duration) string {
 
 // beganRecently reports whether traffic of this age began in the last week, and at least a day after the client was first observed.
 func (c *client) beganRecently(age time.Duration) bool {
-	return age > 0 && age <= timeline.Week && c.coverage.Age-age >= timeline.Day
+	return age <= timeline.Week && c.precedes(age)
+}
+
+// precedes reports whether the client was first observed at least a day before traffic of this age began.
+func (c *client) precedes(age time.Duration) bool {
+	return age > 0 && c.coverage.Age-age >= timeline.Day
 }

@@ -141,7 +141,7 @@ func checkVerdict(r *suggest.Report, signs *suggest.Signs) htmlreport.Message {
 	case len(signs.Unnamed) > 0:
 		m.Text = "the Sidecar of " + signs.Unnamed[0].Client + " might omit a host in use, but the traffic data does not name that host."
 	case slices.ContainsFunc(signs.PlaintextServers, func(s suggest.PlaintextServer) bool { return s.Denied }):
-		m.Text = "a server denies new plaintext requests, but its metrics do not name the client."
+		m.Text = "a server began to deny plaintext requests, but its metrics do not name the client."
 	case slices.ContainsFunc(r.Gaps, func(g result.Gap) bool { return g.Code == suggest.UnwatchedGap }):
 		m.Text = "there is no current traffic data for any client that has a Sidecar."
 	case incomplete(r):
@@ -178,14 +178,23 @@ func logsCommand(namespace, selector string) string {
 	return shell.Join("kubectl", "logs", "-n", namespace, "-l", selector, "-c", "istio-proxy", "--prefix", "--tail=-1") + " > " + logFile
 }
 
+const passesAfterADay = "The check passes a day after the traffic ends."
+
 func unnamedFinding(r *suggest.Report, u suggest.UnnamedTraffic, command Commands) textui.Finding {
 	f := textui.Finding{
 		Style: textui.Warning, Label: "warning", Headline: u.String(),
 		Location: strings.TrimSpace(u.Sidecar.Source.String() + "  " + refText(u.Sidecar)),
 	}
-	if u.Address != "" {
+	if u.NeedsCluster() {
 		f.Notes = []textui.Note{
 			{Label: "fix", Text: "Manifests lack the cluster's addresses. Add the cluster:", Code: command.Suggest + " --on live --check"},
+		}
+		return f
+	}
+	if u.Address != "" {
+		f.Notes = []textui.Note{
+			{Label: "fix", Text: "If the client calls one of these hosts, add it to the Sidecar:", Code: strings.Join(u.Candidates, "\n")},
+			{Label: "note", Text: "The log has only the address. " + passesAfterADay},
 		}
 		return f
 	}
@@ -207,7 +216,7 @@ func unnamedFinding(r *suggest.Report, u suggest.UnnamedTraffic, command Command
 	f.Notes = []textui.Note{
 		{Label: "fix", Text: fix, Code: strings.Join(commands, "\n")},
 		{Label: "then", Text: rollout.Text, Code: rollout.Code},
-		{Label: "note", Text: "A failing call to a host outside the mesh looks the same. The check passes a day after the traffic ends."},
+		{Label: "note", Text: "A failing call to a host outside the mesh looks the same. " + passesAfterADay},
 	}
 	return f
 }

@@ -33,6 +33,12 @@ func forEachWorld(t *testing.T, first, count uint64, change damage, test func(t 
 	}
 }
 
+func forEachSeed(t *testing.T, count uint64, test func(t *testing.T, d dice)) {
+	for seed := range cmp.Or(*meshCount, count) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { test(t, dice{rand.New(rand.NewPCG(seed, 0))}) })
+	}
+}
+
 func run(t *testing.T, args ...string) (status int, stdout, stderr string) {
 	var out, errs bytes.Buffer
 	status = plugin.Main(t.Context(), args, genericiooptions.IOStreams{In: strings.NewReader(""), Out: &out, ErrOut: &errs})

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 )
@@ -104,6 +105,12 @@ func (s Set) DaysBefore(end time.Time) (days uint64) {
 		}
 	}
 	return days
+}
+
+// Overlaps reports whether the set includes some time from a start until before an end.
+func (s Set) Overlaps(start, end time.Time) bool {
+	i := sort.Search(len(s.intervals), func(i int) bool { return s.intervals[i].end > start.Unix() })
+	return i < len(s.intervals) && s.intervals[i].start < end.Unix()
 }
 
 // After returns the part of the set from a time on.

@@ -1,0 +1,97 @@
+package suggest
+
+import (
+	"slices"
+	"strings"
+)
+
+// failureHistory has the result of some traffic on each day, the oldest first. A run is a series of days with failures.
+type failureHistory string
+
+const (
+	failedDay  = 'x'
+	clearDay   = '.' // nothing was sent, or there were responses
+	unknownDay = '?'
+)
+
+const daysPerWeek = 7
+
+// untilLastFailure removes the days after the latest run.
+func (h failureHistory) untilLastFailure() failureHistory {
+	return h[:strings.LastIndexByte(string(h), failedDay)+1]
+}
+
+// runStart returns the first day of the run with which the history ends.
+func (h failureHistory) runStart() int {
+	start := strings.LastIndexByte(string(h), clearDay) + 1
+	return start + strings.IndexByte(string(h[start:]), failedDay)
+}
+
+// endsWithOldFailure reports whether the last run continues a failure that is as old as the data, or older than the first Sidecar.
+// Such a failure must have kept its rhythm, so that it cannot hide a later one. The history must end with a failed day.
+func (h failureHistory) endsWithOldFailure(daysBeforeSidecar int) bool {
+	if h.runStart() < daysBeforeSidecar {
+		return true
+	}
+	if h[0] == failedDay { // on the oldest day that Prometheus keeps, every counter looks new
+		h = failureHistory(unknownDay) + h[1:]
+	}
+	return h.keepsRhythm(0) || daysBeforeSidecar > 0 && h.keepsRhythm(daysBeforeSidecar)
+}
+
+// keepsRhythm compares the history with the days before a day, or with its first days if it has too few of those.
+func (h failureHistory) keepsRhythm(day int) bool {
+	from := func(earlierDays int) failureHistory { return h[max(day-earlierDays, 0):] }
+	isUninterrupted := !strings.ContainsRune(string(h), clearDay)
+	return isUninterrupted || from(daysPerWeek).isWeekly() || from(2*daysPerWeek).isIrregular()
+}
+
+// isWeekly reports whether the weekdays that failed first have failed in every week, and the last run has no other weekday.
+func (h failureHistory) isWeekly() bool {
+	var first [daysPerWeek]byte
+	runStart := h.runStart()
+	for day := range len(h) {
+		weekday := day % daysPerWeek
+		switch result := h[day]; {
+		case result == unknownDay, result == first[weekday]:
+		case first[weekday] == 0 && day < len(h)-1:
+			first[weekday] = result
+		case result == clearDay, day >= runStart:
+			return false
+		}
+	}
+	return true
+}
+
+// isIrregular reports whether a failure came and went in its first two weeks without following the days of the week,
+// and whether its later pauses and its last run are at most twice as long as those of that time.
+func (h failureHistory) isIrregular() bool {
+	const minimumPauses = 3
+	runStart := h.runStart()
+	early := h[:min(runStart, 2*daysPerWeek)]
+	pauses := failureHistory(strings.Trim(string(early), string(clearDay)+string(unknownDay))).lengthsOf(clearDay)
+	if len(pauses) < minimumPauses || early.repeatsFirstWeek() {
+		return false
+	}
+	keepsPauses := slices.Max(h.lengthsOf(clearDay)) <= 2*slices.Max(pauses)
+	return keepsPauses && h[runStart:].lengthsOf(failedDay)[0] <= 2*slices.Max(early.lengthsOf(failedDay))
+}
+
+func (h failureHistory) repeatsFirstWeek() bool {
+	for day := daysPerWeek; day < len(h); day++ {
+		earlier := h[day-daysPerWeek]
+		if h[day] != earlier && h[day] != unknownDay && earlier != unknownDay {
+			return false
+		}
+	}
+	return len(h) == 2*daysPerWeek
+}
+
+// lengthsOf returns the length of each series of days that have a result. It skips unknown days.
+func (h failureHistory) lengthsOf(result rune) (lengths []int) {
+	known := strings.ReplaceAll(string(h), string(unknownDay), "")
+	for series := range strings.FieldsFuncSeq(known, func(day rune) bool { return day != result }) {
+		lengths = append(lengths, len(series))
+	}
+	return lengths
+}

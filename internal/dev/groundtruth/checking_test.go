@@ -1,0 +1,272 @@
+package groundtruth
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
+	"github.com/mesh-audit/mesh-audit/plugin"
+)
+
+const (
+	checkedDays    = 120
+	outagesPerTeam = 3
+	// An omitted ServiceEntry has the port of the first address. No service has the port of the second.
+	omittedAddress = "203.0.113.9:443"
+	noiseAddress   = "198.51.100.7:8125"
+)
+
+var checkStart = time.Date(2026, time.January, 1, 12, 0, 0, 0, time.UTC)
+
+// outage is a client's attempts to use a host that its Sidecar omits.
+type outage struct {
+	host       string
+	last       int
+	fails      schedule
+	isRepaired bool // the Sidecar imports the host after the last day. Otherwise, the client gives up.
+}
+
+// team is a namespace with one client. An old workload shows that the namespace is scraped.
+type team struct {
+	client       *workload
+	registryOnly bool
+	deployed     int // the client's first day
+	sidecarDay   int // negative if the Sidecar is older than the data
+	podDays      int
+	outages      []outage
+	// noise is a failure that the Sidecar has not caused. online is a working call to the internet.
+	noise, online schedule
+	unscraped     schedule
+}
+
+func newTeam(d dice, i int) *team {
+	t := &team{
+		client: &workload{namespace: fmt.Sprint("team", i), name: fmt.Sprint("web", i)}, registryOnly: d.chance(50),
+		sidecarDay: -100, podDays: 1 + d.IntN(30), noise: never, online: never, unscraped: never,
+	}
+	quietUntil := 8 // a week of data separates a new weekly failure from an old one
+	switch d.IntN(7) {
+	case 0: // as old as the data
+		last := pick(d, []int{10 + d.IntN(20), checkedDays})
+		t.noise = repeating(0, last, 1)
+		quietUntil = last + 2
+	case 1:
+		t.noise = repeating(d.IntN(7), checkedDays, 7)
+		quietUntil = 15
+	case 2: // older than the Sidecar
+		t.sidecarDay = 10 + d.IntN(10)
+		last := pick(d, []int{t.sidecarDay + d.IntN(20), checkedDays})
+		t.noise = repeating(t.sidecarDay-1-d.IntN(8), last, 1)
+		quietUntil = last + 2
+	case 3:
+		t.deployed = 10 + d.IntN(20)
+		quietUntil = t.deployed
+	case 4:
+		first := 15 + d.IntN(80)
+		t.unscraped = repeating(first, first+d.IntN(12), 1)
+		if d.chance(50) {
+			t.noise = repeating(0, checkedDays, 1)
+			return t
+		}
+	case 5:
+		if !t.registryOnly { // its responses would hide an outage from the metrics
+			t.online = repeating(d.IntN(checkedDays), checkedDays, pick(d, []int{1, 7, 30}))
+			return t
+		}
+	}
+	for n := range d.IntN(outagesPerTeam + 1) {
+		first := quietUntil + pick(d, []int{0, d.IntN(6), d.IntN(30)})
+		last := first + pick(d, []int{d.IntN(3), d.IntN(25), checkedDays})
+		t.outages = append(t.outages, outage{externalHost(n), last, repeating(first, last, pick(d, []int{1, 1, 7})), d.chance(50)})
+		quietUntil = last + 2
+	}
+	return t
+}
+
+func externalHost(n int) string { return fmt.Sprintf("api%d.example.com", n) }
+
+func (t *team) fails(day int) bool {
+	return slices.ContainsFunc(t.outages, func(o outage) bool { return o.fails(day) })
+}
+
+// expectation returns whether the check must report the client. isCertain is false if the metrics cannot show that.
+func (t *team) expectation(today int) (isReported, isCertain bool) {
+	lastScraped := today
+	for t.unscraped(lastScraped) {
+		lastScraped--
+	}
+	if t.noise(today) && t.fails(today) != t.fails(today-1) { // the two look like one failure, or like the noise alone
+		return false, false
+	}
+	return t.fails(lastScraped), true
+}
+
+func (t *team) manifests(today int, annotation string) string {
+	hosts := []string{"./*"}
+	for _, o := range t.outages {
+		if o.isRepaired && today > o.last {
+			hosts = append(hosts, "external/"+o.host)
+		}
+	}
+	policy := ""
+	if t.registryOnly {
+		policy = "outboundTrafficPolicy: {mode: REGISTRY_ONLY}"
+	}
+	namespace := t.client.namespace
+	text := meshtest.Namespaces(namespace) + meshtest.Workload{Name: namespace + "/old"}.String() +
+		meshtest.Object("Service", namespace+"/old", "selector: {app: old}, ports: [{name: http, port: 80}]")
+	if today >= t.deployed {
+		text += meshtest.Workload{Name: t.client.String()}.String()
+	}
+	if today < t.sidecarDay {
+		return text
+	}
+	created := "creationTimestamp: " + checkStart.AddDate(0, 0, t.sidecarDay).Format(time.RFC3339)
+	object := meshtest.Object("Sidecar", namespace+"/default", policy, "egress: [{hosts: ["+strings.Join(hosts, ", ")+"]}]")
+	return text + strings.Replace(meshtest.Annotated(object, annotation), "metadata: {", "metadata: {"+created+", ", 1)
+}
+
+func (t *team) cluster() string {
+	if t.registryOnly {
+		return "BlackHoleCluster"
+	}
+	return "PassthroughCluster"
+}
+
+func (t *team) addMetrics(f *trafficFile) {
+	scraped := schedule(func(day int) bool { return !t.unscraped(day) })
+	f.addProxy(&workload{namespace: t.client.namespace, name: "old"}, scraped)
+	scraped = scraped.and(repeating(t.deployed, checkedDays, 1))
+	f.addProxy(t.client, scraped)
+	f.addSeries(t.client, meshtest.ServiceHost(t.client.namespace+"/old"), scraped)
+	sent := t.noise.or(t.online).or(t.fails)
+	unnamed := labels{"request_protocol": "tcp", "destination_service_name": t.cluster()}
+	f.addSeries(t.client, "unknown", scraped.and(sent.inPodsOf(t.podDays)), unnamed)
+	f.addSeries(t.client, "unknown", scraped.and(sent.inPodsOf(t.podDays)), unnamed, activity(savedtraffic.Measured))
+	f.addSeries(t.client, "unknown", scraped.and(sent), unnamed, activity(savedtraffic.Sent))
+	f.addSeries(t.client, "unknown", scraped.and(t.online), unnamed, activity(savedtraffic.Answered))
+	for _, o := range t.outages {
+		if o.isRepaired {
+			f.addSeries(t.client, o.host, scraped.and(repeating(o.last+1, checkedDays, 1)), labels{"request_protocol": "tcp"})
+		}
+	}
+}
+
+// log returns the access log of two days. A proxy without a listener for a port logs no server name.
+func (t *team) log(today int) (text string) {
+	for day := today - 1; day <= today; day++ {
+		add := func(on schedule, address string, bytesBack int) {
+			if on(day) {
+				text += fmt.Sprintf(`[pod/%s-7c5d9b8f6-m4w8z/istio-proxy] [%s] "- - -" 0 - - - "-" 27 %d 18 - "-" "-" "-" "-" "-" `+
+					"%s - %s 10.8.0.5:39998 - -\n",
+					t.client.name, checkStart.AddDate(0, 0, day).Format(time.RFC3339), bytesBack, t.cluster(), address)
+			}
+		}
+		add(t.fails, omittedAddress, 0)
+		add(t.noise, noiseAddress, 0)
+		add(t.online, "192.0.2.10:443", 500)
+	}
+	return text
+}
+
+// checkReport is the part of the JSON report that the test reads.
+type checkReport struct {
+	Signs struct {
+		Unnamed []struct {
+			Client, Address string
+			Candidates      []string
+		}
+		Annotations []struct{ Namespace, Line string }
+	}
+}
+
+// runDailyCheck takes the annotations of the Sidecars by namespace.
+func runDailyCheck(t *testing.T, teams []*team, today int, withLogs bool, annotations map[string]string) (int, checkReport) {
+	manifests := meshtest.MeshConfig("")
+	for n := range outagesPerTeam {
+		manifests += meshtest.Object("ServiceEntry", fmt.Sprint("external/api", n),
+			"hosts: ["+externalHost(n)+"], resolution: DNS, ports: [{name: tls, number: 443, protocol: TLS}]")
+	}
+	metrics := &trafficFile{start: checkStart, today: today}
+	log := ""
+	for _, one := range teams {
+		manifests += one.manifests(today, annotations[one.client.namespace])
+		one.addMetrics(metrics)
+		if !one.unscraped(today) {
+			log += one.log(today)
+		}
+	}
+	args := []string{"suggest", "--check", "-o", "json", "-f", save(t, "mesh.yaml", manifests)}
+	args = append(args, "--traffic", save(t, "traffic.json", string(metrics.Bytes())))
+	if withLogs && log != "" {
+		args = append(args, "--traffic", save(t, "access.log", log))
+	}
+	status, stdout, stderr := run(t, args...)
+	var report checkReport
+	err := json.Unmarshal([]byte(stdout), &report)
+	if err != nil {
+		t.Fatal(err, stderr)
+	}
+	return status, report
+}
+
+// checkDay compares the reported clients with the truth, and checks that the printed annotations make the check pass.
+func checkDay(t *testing.T, teams []*team, today int, withLogs bool) (failing, healthy int) {
+	status, report := runDailyCheck(t, teams, today, withLogs, nil)
+	findings := map[string]int{}
+	for _, u := range report.Signs.Unnamed {
+		findings[u.Client]++
+		if u.Address != "" && (u.Address != omittedAddress || len(u.Candidates) == 0) {
+			t.Errorf("day %d: want the omitted address and its candidates, got %+v", today, u)
+		}
+	}
+	for _, one := range teams {
+		isReported, isCertain := one.expectation(today)
+		switch got := findings[one.client.String()]; {
+		case !isCertain:
+		case isReported && got == 1:
+			failing++
+		case !isReported && got == 0:
+			healthy++
+		default:
+			t.Errorf("day %d, logs %t: %s has %d findings, but its outage is %t", today, withLogs, one.client, got, isReported)
+		}
+	}
+	if (status == plugin.ExitOK) != (len(findings) == 0) {
+		t.Errorf("day %d: exit code %d for %v", today, status, findings)
+	}
+	annotations := map[string]string{}
+	for _, a := range report.Signs.Annotations {
+		annotations[a.Namespace] = a.Line
+	}
+	if status, report := runDailyCheck(t, teams, today, withLogs, annotations); status != plugin.ExitOK {
+		t.Errorf("day %d, logs %t: exit code %d after the acknowledgments: %+v", today, withLogs, status, report.Signs)
+	}
+	return failing, healthy
+}
+
+// Traffic that began to fail keeps failing the check until it stops, is repaired or is acknowledged. No other history fails it.
+func TestCheckingRule(t *testing.T) {
+	const teamCount, interval = 40, 11
+	failing, healthy := 0, 0
+	forEachSeed(t, meshtest.Seeds(1, 12), func(t *testing.T, d dice) {
+		var teams []*team
+		for i := range teamCount {
+			teams = append(teams, newTeam(d, i))
+		}
+		for today := 14 + d.IntN(interval); today <= checkedDays; today += interval {
+			failed, passed := checkDay(t, teams, today, today%2 == 0)
+			failing += failed
+			healthy += passed
+		}
+	})
+	t.Logf("%d outages and %d healthy clients", failing, healthy)
+	if min(failing, healthy) < teamCount/2 {
+		t.Error("the histories must include both kinds")
+	}
+}
