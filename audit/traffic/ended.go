@@ -24,6 +24,10 @@ type EndedCall struct {
 // EndedCalls returns the calls that DropEndedCalls has removed. The caller must not modify them.
 func (s *Seen) EndedCalls() []EndedCall { return s.ended }
 
+// MightRecur returns the records of the ended calls of the last 400 days. A series lasts as long as its pod, so one request a year
+// can look like a daily call that has ended. The caller must not modify them.
+func (s *Seen) MightRecur() []Record { return s.mightRecur }
+
 // callKey groups the records of both reporters, and of all ports and routes.
 type callKey struct{ client, host string }
 
@@ -58,6 +62,9 @@ func (s *Seen) DropEndedCalls(files []string) {
 		if isFirstRecord && !mustStay && reports.showEnd(sightings) {
 			dropped[r.call()] = true
 			s.ended = append(s.ended, EndedCall{r.client(), r.Host, daysOf(sightings).End().Add(-time.Second).UTC()})
+		}
+		if dropped[r.call()] && end.Sub(daysOf(sightings).End()) < rareAbsence {
+			s.mightRecur = append(s.mightRecur, *r)
 		}
 	}
 	s.setRecords(slices.DeleteFunc(s.records, func(r Record) bool { return dropped[r.call()] }))

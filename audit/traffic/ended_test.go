@@ -80,6 +80,10 @@ func TestDropEndedCalls(t *testing.T) {
 			if !seen.Called("stock.shop.svc.cluster.local", []string{"shop/cart"}) {
 				t.Error("a current call was dropped")
 			}
+			mightRecur := c.hasEnded && slices.Min(c.saved[tax]) < 400
+			if got := seen.MightRecur(); (len(got) > 0) != mightRecur {
+				t.Errorf("want a call that might recur = %t, got %v", mightRecur, got)
+			}
 			if c.hasEnded {
 				want := end.AddDate(0, 0, -slices.Min(c.saved[tax])).Format(time.DateOnly)
 				if ended := seen.EndedCalls(); len(ended) != 1 || ended[0].LastDay.Format(time.DateOnly) != want {

@@ -10,6 +10,9 @@ func (s *Seen) ReplaceHosts(replace func(host string) string) {
 	for i := range s.ended {
 		s.ended[i].Host = replace(s.ended[i].Host)
 	}
+	for i := range s.mightRecur {
+		s.mightRecur[i].Host = replace(s.mightRecur[i].Host)
+	}
 	requests := map[clientDestination]map[Request]bool{}
 	for key, own := range s.requests {
 		key.to.host = replace(key.to.host)

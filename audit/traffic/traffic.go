@@ -61,6 +61,8 @@ type Seen struct {
 	// hosts has Use.Hosts for each record, in the base mesh.
 	hosts [][]string
 	ended []EndedCall
+	// mightRecur has the records of the ended calls that might be yearly.
+	mightRecur []Record
 }
 
 type destination struct {

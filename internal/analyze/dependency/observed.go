@@ -32,11 +32,31 @@ func (x *Index) Observations() []Observation { return x.observations() }
 func (x *Index) observe() []Observation { return x.ObservationsOf(func(Client) bool { return true }) }
 
 // ObservationsOf is like Observations, for the traffic records of the selected clients.
-func (x *Index) ObservationsOf(selects func(Client) bool) (list []Observation) {
-	if x.traffic == nil || len(x.mesh.Views) == 0 {
+func (x *Index) ObservationsOf(selects func(Client) bool) []Observation {
+	if x.traffic == nil {
 		return nil
 	}
-	records := x.traffic.Records()
+	return x.match(x.traffic.Records(), selects)
+}
+
+// MightRecur returns the records of the ended calls that might be yearly. No other list has them, because they must fail no check.
+func (x *Index) MightRecur() (list []Record) {
+	if x.traffic == nil {
+		return nil
+	}
+	for _, o := range x.match(x.traffic.MightRecur(), func(Client) bool { return true }) {
+		list = append(list, o.Records...)
+	}
+	for i := range list {
+		list[i].HasEnded = true
+	}
+	return list
+}
+
+func (x *Index) match(records []traffic.Record, selects func(Client) bool) (list []Observation) {
+	if len(x.mesh.Views) == 0 {
+		return nil
+	}
 	for i := range records {
 		o := Observation{Record: &records[i]}
 		if o.Namespace == "unknown" {

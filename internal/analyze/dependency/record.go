@@ -68,6 +68,8 @@ type Record struct {
 	// Peer marks the address and port of one pod of the client's own Service. It is weak evidence for the Service,
 	// which the workload might only advertise, but the other replicas must be able to reach that pod.
 	Peer bool
+	// HasEnded is true for the records of Index.MightRecur.
+	HasEnded bool
 	// Passthrough is true if the client's proxy had no configuration for an observed request.
 	Passthrough bool
 	Source      result.Ref // zero for the mesh configuration

@@ -126,7 +126,8 @@ func (dr *drafter) drafts() ([]*draft, error) {
 func (dr *drafter) withWorkloads(d *draft, changed bool, workloads []*draft) []*draft {
 	t := d.target
 	rest := without(t.clients, clientsOf(workloads))
-	if len(rest) == 0 || importsKept(rest) != "" { // exemptions would save nothing
+	keptReason := func() string { return importsKept(slices.Concat(rest, t.canaries)) }
+	if len(rest) == 0 || keptReason() != "" { // exemptions would save nothing
 		workloads = slices.DeleteFunc(workloads, func(w *draft) bool { return w.addOnly })
 		rest = without(t.clients, clientsOf(workloads))
 	}
@@ -135,7 +136,7 @@ func (dr *drafter) withWorkloads(d *draft, changed bool, workloads []*draft) []*
 		d.requires = workloads
 		changed = len(rest) > 0 && dr.writeHosts(d)
 	}
-	if reason := importsKept(rest); changed && reason != "" {
+	if reason := keptReason(); changed && reason != "" {
 		changed = dr.keepWildcards(d, reason)
 	}
 	if !changed {
@@ -242,7 +243,7 @@ func (dr *drafter) canary() ([]*draft, error) {
 			required, listsOwn = d.needs, true
 		}
 	}
-	return []*draft{dr.workloadDraft(t, &application{c.name + "-canary", selector, []*client{c}}, required, listsOwn)}, nil
+	return []*draft{dr.workloadDraft(t, &application{c.name + canarySuffix, selector, []*client{c}}, required, listsOwn)}, nil
 }
 
 // selectorFor finds labels that select all pods of the client and no other workload, or nil.

@@ -15,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
 
 // evidence is what the mesh and the traffic data show about the hosts that each client uses. It is read-only once built.
@@ -70,6 +71,8 @@ func (e *hostEvidence) add(r *dependency.Record, own bool) {
 		e.external.add(r.Host, r.Reason())
 	case r.Kind != dependency.Observed, r.Weak:
 		e.declared.add(r.Host, r.Reason())
+	case r.HasEnded:
+		e.related.add(r.Host, "observed in the last 400 days")
 	case !own:
 		e.related.add(r.Host, "observed from "+r.Client.Name)
 	default:
@@ -129,7 +132,31 @@ func (eb *evidenceBuilder) assignEvidence() {
 			}
 		}
 	}
+	eb.assignEnded(byNamespace, elsewhere)
 	eb.weighEvidence()
+	for _, targets := range byNamespace {
+		handDownCanaries(targets)
+	}
+}
+
+// assignEnded keeps the hosts of calls that might be yearly. A needed host only limits narrowing, so no removed import is restored.
+func (eb *evidenceBuilder) assignEnded(byNamespace map[string][]*target, elsewhere map[string]bool) {
+	for _, r := range eb.dependencies.MightRecur() {
+		isDeleted := r.Undefined && eb.network.MeshInventory().Host(r.Host).Presence != inventory.Unknown
+		if isDeleted || elsewhere[r.Client.String()] {
+			continue
+		}
+		for _, c := range eb.clients[r.Client] {
+			c.add(&r, true)
+		}
+		for _, t := range byNamespace[r.Client.Namespace] {
+			if r.Client.Name == "" {
+				t.add(&r, true)
+			} else if eb.clients[r.Client] == nil {
+				eb.assignAbsent(t, &r)
+			}
+		}
+	}
 }
 
 // markReporting finds the clients whose own proxies reported outbound traffic, including those outside the input.
