@@ -18,6 +18,7 @@ type Node struct {
 	Workloads       bool           // its Envoy subscribes to all workloads
 	Metadata        map[string]any // as JSON decodes it
 	Cluster         string         // empty if the mesh has only one cluster
+	ServiceCluster  string         // Envoy's node.cluster, which istiod uses as the service name of OpenTelemetry and Datadog traces
 }
 
 // AsNode returns what the proxy's agent reports (Istio pkg/bootstrap/config.go).
@@ -27,6 +28,7 @@ func (p *Proxy) AsNode() Node {
 		Namespace: p.Namespace, Name: p.Name, Locality: p.Locality, Metadata: map[string]any{}, Cluster: p.ClusterName(),
 		ID: strings.Join([]string{p.Kind.String(), p.IPs[0], p.Name + "." + p.Namespace, p.Domain}, "~"),
 	}
+	n.ServiceCluster = p.ServiceCluster()
 	for name, value := range p.Metadata.Raw {
 		n.Metadata[name] = value
 	}

@@ -124,7 +124,7 @@ func nodeMessage(node mesh.Node) (*corev3.Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot encode the xDS node metadata of proxy %s/%s: %w", node.Namespace, node.Name, err)
 	}
-	out := &corev3.Node{Id: node.ID, Metadata: metadata}
+	out := &corev3.Node{Id: node.ID, Cluster: node.ServiceCluster, Metadata: metadata}
 	if words := strings.SplitN(node.Locality, "/", 3); node.Locality != "" {
 		words = append(words, "", "")
 		out.Locality = &corev3.Locality{Region: words[0], Zone: words[1], SubZone: words[2]}

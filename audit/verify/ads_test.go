@@ -20,6 +20,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/verify"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
 // adsServer answers each first request for a type with what it has of it.
@@ -134,6 +135,20 @@ func TestAsk(t *testing.T) {
 	}
 	if len(subscribed) != 1 || subscribed[0] != "a-by-another-name" || !acknowledged {
 		t.Errorf("subscribed to %q, clusters acknowledged: %v", subscribed, acknowledged)
+	}
+}
+
+// istiod copies node.cluster into the tracer of every HTTP filter chain (Istio pilot/pkg/networking/core/tracing.go).
+// By default, the agent sets it to the app label and the namespace (pkg/bootstrap/config.go).
+func TestAskSendsTheServiceCluster(t *testing.T) {
+	view := mesh.New(meshtest.Load(t, meshtest.Namespaces("shop")+meshtest.Workload{Name: "shop/web"}.String())[0]).Views[0]
+	s := &adsServer{}
+	_, err := serve(t, s).Ask(t.Context(), view.Proxies[0].AsNode())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := s.asked()[0].GetNode().GetCluster(); got != "web.shop" {
+		t.Errorf("node.cluster is %q, want web.shop", got)
 	}
 }
 
