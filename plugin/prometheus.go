@@ -125,6 +125,7 @@ func (f *prometheusFlags) istiodPods(g *global) (scrapes []capacity.Scrape, err 
 		for _, p := range pods {
 			scrapes = append(scrapes, capacity.Scrape{
 				Namespace: p.Namespace, Pod: p.Name, Connections: p.Connections, Resident: p.Bytes, Highest: p.HighestBytes,
+				Replaced: p.Replaced,
 			})
 		}
 		g.notef("note: read istiod's metrics from %s", client.Name)

@@ -45,3 +45,25 @@ func TestCapacityWithoutMeasuredMemory(t *testing.T) {
 		t.Errorf("want unknown memory, and no conclusion from it:\n%s%s", stdout, stderr)
 	}
 }
+
+func TestCapacityRemembersAReplacedPod(t *testing.T) {
+	const sample = `{"metric":{"namespace":"istio-system","pod":"istiod-%s","instance":"%[1]s:15014"},"value":[0,"%d"]}`
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		query := r.FormValue("query")
+		series := fmt.Sprintf(sample, "new-bbbbb", 27)
+		isMemory := strings.Contains(query, "process_resident")
+		if isMemory {
+			series = fmt.Sprintf(sample, "new-bbbbb", 120<<20)
+		}
+		hasPastIstiods := strings.Contains(query, "last_over_time(pilot_info")
+		if hasPastIstiods && (!isMemory || strings.Contains(query, "old-ccccc:15014")) {
+			series += "," + fmt.Sprintf(sample, "old-ccccc", 2030<<20)
+		}
+		fmt.Fprint(w, strings.Replace(noSeries, "[]", "["+series+"]", 1))
+	}))
+	defer server.Close()
+	status, stdout, stderr := run(t, "capacity", "--demo", "--prometheus", server.URL, "--fail-on", "tight")
+	if status != 1 || !regexp.MustCompile(`(?s)2030 MiB +2048 MiB +tight.*replaced\s+pod\s+istiod-old-ccccc`).MatchString(stdout) {
+		t.Errorf("want the high of the replaced pod, got exit code %d:\n%s%s", status, stdout, stderr)
+	}
+}

@@ -83,3 +83,25 @@ func TestMonitoredPodsBelongToTheirRevision(t *testing.T) {
 		}
 	}
 }
+
+func TestReplacedPodRaisesOnlyThePeak(t *testing.T) {
+	const high = 1000 << 20 // 98% of 1 GiB
+	for pod, want := range map[string]result.Verdict{
+		"istiod-5c4b-ccccc":        result.Tight,
+		"10.0.0.7:15014":           result.Tight,
+		"istiod-canary-7d9f-zzzzz": result.Fits, // of another revision
+	} {
+		q := tenProxies(t, "1.31.0", "1Gi")
+		q.Monitored = []capacity.Scrape{
+			{Pod: "istiod-7d9f-bbbbb", Connections: 10, Resident: 100 << 20, Highest: 100 << 20},
+			{Pod: pod, Highest: high, Replaced: true},
+		}
+		got := capacity.Estimate(q).Istiods[0]
+		if got.Verdict != want || (got.Cases[0].Peak == high) != (want == result.Tight) {
+			t.Errorf("%s: got %q with a peak of %d bytes, want %q", pod, got.Verdict, got.Cases[0].Peak, want)
+		}
+		if len(got.Scraped.Pods) != 1 {
+			t.Errorf("%s: the running pods are %+v", pod, got.Scraped.Pods)
+		}
+	}
+}

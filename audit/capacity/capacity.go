@@ -69,8 +69,9 @@ func Estimate(q Question) *result.Capacity {
 			continue
 		}
 		own := q
+		var replaced []Scrape
 		if len(q.Monitored) > 0 {
-			own.Scrapes = q.monitoredPodsOf(&c)
+			own.Scrapes, replaced = q.monitoredPodsOf(&c)
 		}
 		if c.Ref.Cluster != "" {
 			remote := *q.Snapshot.In(c.Ref.Cluster)
@@ -78,7 +79,7 @@ func Estimate(q Question) *result.Capacity {
 			own.Snapshot = &remote
 		}
 		own.WhatIf.Connections = q.WhatIf.Connections.part(loads[controlPlane{c.Cluster, c.Revision}].Connections, all)
-		out.Istiods = append(out.Istiods, own.istiod(&c, loads[controlPlane{c.Cluster, c.Revision}], others))
+		out.Istiods = append(out.Istiods, own.istiod(&c, loads[controlPlane{c.Cluster, c.Revision}], others, replaced))
 	}
 	slices.SortStableFunc(out.Istiods, func(a, b result.Istiod) int { return cmp.Compare(fullness(b.Cases), fullness(a.Cases)) })
 	if livecluster.HasExternalIstiod(q.Snapshot) {
@@ -156,6 +157,8 @@ type istiod struct {
 	exceeds string // which pod uses more memory than is predicted; empty: none
 	unseen  string // of which pods nobody said anything; empty: of none
 
+	replaced []Scrape // the pods that ran in the last 7 days, but no longer do
+
 	scaler  *snapshot.Scaler   // of the Deployment; nil: none
 	resumes *snapshot.Scaler   // the same once its pause ends; nil: it has none
 	rivals  []*snapshot.Scaler // others for the same, which should go
@@ -164,10 +167,12 @@ type istiod struct {
 	resizer *snapshot.Meta     // a VerticalPodAutoscaler of the Deployment; nil: none
 }
 
-func (q *Question) istiod(c *result.ControlPlane, load result.Load, others []map[controlPlane]result.Load) result.Istiod {
+func (q *Question) istiod(
+	c *result.ControlPlane, load result.Load, others []map[controlPlane]result.Load, replaced []Scrape,
+) result.Istiod {
 	version, _ := mesh.ParseVersion(c.Version)
 	found := deploymentOf(q.Snapshot, c.Ref)
-	e := &istiod{pod: podOf(found, version, q.Snapshot), found: found, whatIf: q.WhatIf}
+	e := &istiod{pod: podOf(found, version, q.Snapshot), found: found, whatIf: q.WhatIf, replaced: replaced}
 	e.Revision, e.Version, e.Ref, e.Load, e.Calibration = c.Revision, c.Version, c.Ref, load, q.Calibration
 	e.Cluster = c.Cluster
 	e.attach(q.Snapshot)

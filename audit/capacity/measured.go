@@ -28,6 +28,12 @@ func (e *istiod) raiseToRecentHigh(c *result.Case) (pod string) {
 			pod = p.Name
 		}
 	}
+	for _, p := range e.replaced {
+		if p.Highest > c.Peak {
+			c.Peak = p.Highest
+			pod = "the replaced pod " + p.Pod
+		}
+	}
 	if c.Verdict == result.Fits && ofMemory(*c) > comfortable {
 		c.Verdict = result.Tight
 	}

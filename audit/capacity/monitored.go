@@ -11,10 +11,10 @@ import (
 )
 
 // monitoredPodsOf returns the pods in q.Monitored that belong to a control plane of the local cluster.
-// If the input has some of those pods, it omits the others, which are of another cluster or have been deleted.
-func (q *Question) monitoredPodsOf(c *result.ControlPlane) []Scrape {
+// If the input has some of the running pods, it omits the others, which are of another cluster or have been deleted.
+func (q *Question) monitoredPodsOf(c *result.ControlPlane) (running, replaced []Scrape) {
 	if c.Ref.Cluster != "" {
-		return nil
+		return nil, nil
 	}
 	var inInput, others []Scrape
 	for _, s := range q.Monitored {
@@ -22,21 +22,28 @@ func (q *Question) monitoredPodsOf(c *result.ControlPlane) []Scrape {
 		i := slices.IndexFunc(q.Snapshot.Pods, func(p snapshot.Pod) bool {
 			return !p.Assumed && p.Namespace == c.Namespace && (p.Name == s.Pod || slices.Contains(p.IPs, address))
 		})
+		if s.Replaced && address != "" { // another pod can have its address now
+			i = -1
+		}
 		if i >= 0 {
 			s.Pod = q.Snapshot.Pods[i].Name
 		}
 		owned := cmp.Or(s.Namespace, c.Namespace) == c.Namespace && q.deploymentOfPod(s.Pod) == deploymentName(c)
+		hasOnlyCandidate := i < 0 && address != "" && len(q.Audit.Mesh.ControlPlanes) == 1
 		switch {
-		case owned && i >= 0:
+		case !owned && !hasOnlyCandidate:
+		case s.Replaced:
+			replaced = append(replaced, s)
+		case i >= 0:
 			inInput = append(inInput, s)
-		case owned, i < 0 && address != "" && len(q.Audit.Mesh.ControlPlanes) == 1:
+		default:
 			others = append(others, s)
 		}
 	}
 	if len(inInput) > 0 {
-		return inInput
+		return inInput, replaced
 	}
-	return others
+	return others, replaced
 }
 
 // deploymentOfPod finds the longest name that precedes a pod's template hash and suffix, because istiod is a prefix of istiod-canary.

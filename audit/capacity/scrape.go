@@ -21,6 +21,7 @@ type Scrape struct {
 	Resident    int64  // bytes
 	Namespace   string // empty if unknown
 	Highest     int64  // the highest recent value of Resident; 0 if unknown
+	Replaced    bool   // in Question.Monitored, the pod no longer runs, and only Highest applies
 }
 
 // ParseScrape reads the metrics of a pod, as its port 15014 gives them.

@@ -103,16 +103,19 @@ func (c *Client) MeasureProxies(ctx context.Context, proxies []result.Proxy) (me
 	return measured, nil
 }
 
-// IstiodPod has the metrics of a running istiod pod.
+// IstiodPod has the metrics of an istiod pod.
 type IstiodPod struct {
 	Namespace    string // empty if the metrics do not show it
 	Name         string // or the scraped address, if the metrics do not name the pod
 	Connections  int
 	Bytes        int64 // resident memory
 	HighestBytes int64 // in the last 7 days
+	Replaced     bool  // it no longer runs, so only HighestBytes is set
 }
 
-// Istiods returns the running istiod pods of all revisions, sorted by name.
+const residentMemory = "process_resident_memory_bytes"
+
+// Istiods returns the istiod pods of all revisions that ran in the last 7 days, sorted by name. At least one still runs.
 func (c *Client) Istiods(ctx context.Context) ([]IstiodPod, error) {
 	running := "(" + strings.Join(IstiodMetrics.selectors(c.selector), " or ") + ")"
 	targets, err := c.queryNow(ctx, "group by (cluster, instance) "+running)
@@ -122,20 +125,12 @@ func (c *Client) Istiods(ctx context.Context) ([]IstiodPod, error) {
 	if len(targets) == 0 {
 		return nil, c.missing(IstiodMetrics)
 	}
-	var instances []string
+	cluster := targets[0].Metric["cluster"]
 	for _, target := range targets {
-		if first, other := targets[0].Metric["cluster"], target.Metric["cluster"]; first != other {
+		if other := target.Metric["cluster"]; other != cluster {
 			return nil, fmt.Errorf("%s has the istiod pods of several clusters, such as %q and %q. "+
-				"Choose one with --prometheus-selector cluster=NAME", c.Name, first, other)
+				"Choose one with --prometheus-selector cluster=NAME", c.Name, cluster, other)
 		}
-		instances = append(instances, regexp.QuoteMeta(string(target.Metric["instance"])))
-	}
-	// Every Go program has this metric, so a week of it would be expensive without the instance matcher.
-	ofInstances := c.selector.with("instance", "=~", strings.Join(instances, "|"))
-	resident := func(format string) (map[podKey]int64, error) {
-		return c.byPod(ctx, ofInstances, func(s Selector) string {
-			return fmt.Sprintf(format, "process_resident_memory_bytes"+s.String()) + " and on (" + podLabels + ") " + running
-		})
 	}
 	connections, err := c.byPod(ctx, c.selector, func(s Selector) string {
 		return fmt.Sprintf("sum without (version) (pilot_xds%s) or 0 * pilot_info%[1]s", s)
@@ -143,20 +138,49 @@ func (c *Client) Istiods(ctx context.Context) ([]IstiodPod, error) {
 	if err != nil {
 		return nil, err
 	}
-	current, err := resident("%s")
+	current, err := c.byPod(ctx, c.selector.withInstancesOf(targets), func(s Selector) string {
+		return residentMemory + s.String() + " and on (" + podLabels + ") " + running
+	})
 	if err != nil {
 		return nil, err
 	}
-	highest, err := resident("max_over_time(%s[7d])")
+	highest, err := c.highestIstiodMemory(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
+	all := maps.Clone(highest)
+	maps.Copy(all, connections)
 	var pods []IstiodPod
 	byName := func(a, b podKey) int {
 		return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.namespace, b.namespace))
 	}
-	for _, key := range slices.SortedFunc(maps.Keys(connections), byName) {
-		pods = append(pods, IstiodPod{key.namespace, key.name, int(connections[key]), current[key], highest[key]})
+	for _, key := range slices.SortedFunc(maps.Keys(all), byName) {
+		count, isRunning := connections[key]
+		pods = append(pods, IstiodPod{key.namespace, key.name, int(count), current[key], highest[key], !isRunning})
 	}
 	return pods, nil
+}
+
+// highestIstiodMemory returns the 7-day high of each istiod pod of a cluster, including the pods that have been replaced.
+func (c *Client) highestIstiodMemory(ctx context.Context, cluster model.LabelValue) (map[podKey]int64, error) {
+	const week = 7 * day
+	ofCluster := c.selector.with("cluster", "=", string(cluster))
+	recent := "(" + IstiodMetrics.present(ofCluster, week) + ")"
+	targets, err := c.queryNow(ctx, "group by (instance) "+recent)
+	if err != nil {
+		return nil, err
+	}
+	return c.byPod(ctx, c.selector.withInstancesOf(targets), func(s Selector) string {
+		return fmt.Sprintf("max_over_time(%s%s[%s]) and on (%s) %s", residentMemory, s, model.Duration(week), podLabels, recent)
+	})
+}
+
+// withInstancesOf limits a selector to some scrape targets. Every Go program reports its resident memory,
+// so a week of that metric would otherwise be expensive.
+func (s Selector) withInstancesOf(targets model.Vector) Selector {
+	var instances []string
+	for _, target := range targets {
+		instances = append(instances, regexp.QuoteMeta(string(target.Metric["instance"])))
+	}
+	return s.with("instance", "=~", strings.Join(instances, "|"))
 }
