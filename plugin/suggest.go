@@ -108,6 +108,7 @@ type suggestFlags struct {
 	update      string
 	target      *delivery.Target    // of update
 	environment *update.Environment // likewise
+	written     *delivery.Update    // the Sidecars of update; can be nil
 	deployed    *snapshot.Snapshot  // the mesh that the manifests are overlaid on; can be nil
 	invalid     []result.Diagnostic // the documents for which that mesh is used instead
 }
@@ -259,6 +260,7 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 		return err
 	}
 	defer f.noteExpiry(g)
+	defer f.warnOfSecretHosts(g)
 	err = f.checkSavedFile(cmd.Context(), g, in)
 	if err != nil {
 		return err

@@ -94,3 +94,9 @@ func (f *suggestFlags) supplyCheck(ctx context.Context, g *global, written *deli
 	}
 	return err
 }
+
+func (f *suggestFlags) warnOfSecretHosts(g *global) {
+	if warning := f.environment.WarningAfter(f.written); warning != "" {
+		g.notef("warning: %s", warning)
+	}
+}

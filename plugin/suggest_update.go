@@ -36,6 +36,7 @@ func (f *suggestFlags) writeSidecars(
 	if written == nil {
 		return updateError(err)
 	}
+	f.written = written
 	if !g.quiet {
 		sizereport.UpdateSummary(textui.New(g.streams.ErrOut, g.width(), false), r, written, commands)
 	}

@@ -23,7 +23,16 @@ type SecretHosts struct {
 	public    sets.Set[string]  // the hosts and values that the repository already has in plain text
 	ambiguous sets.Set[string]  // the values of the variables that match several hosts
 	inMesh    sets.Set[string]
-	wildcards []string // of inMesh
+	wildcards []string         // of inMesh
+	imported  sets.Set[string] // the egress hosts of the mesh's Sidecars
+
+	unknown  []string         // the variables without a value, the likeliest part of a host first
+	suspects []string         // the observed hosts that might contain such a value
+	saved    sets.Set[string] // the label values that Redact has let pass
+}
+
+func (h *SecretHosts) matchesWildcard(host string) bool {
+	return slices.ContainsFunc(h.wildcards, func(wildcard string) bool { return hostname.Within(host, wildcard) })
 }
 
 // hide returns a host with placeholders instead of secret values.
@@ -49,14 +58,11 @@ func (h *SecretHosts) hide(host string) string {
 	return hidden
 }
 
-// asInMesh returns the form of an observed host that the mesh defines, or otherwise its real name.
+// asInMesh returns the form of an observed host that the mesh defines or imports, or otherwise its real name.
 func (h *SecretHosts) asInMesh(host string) string {
 	actual := naming.FillPlaceholders(host, h.values)
 	forms := []string{host, actual, h.hide(host)}
-	matchesWildcard := func(form string) bool {
-		return slices.ContainsFunc(h.wildcards, func(wildcard string) bool { return hostname.Within(form, wildcard) })
-	}
-	for _, isDefined := range []func(string) bool{h.inMesh.Has, matchesWildcard} {
+	for _, isDefined := range []func(string) bool{h.inMesh.Has, h.matchesWildcard, h.imported.Has} {
 		if i := slices.IndexFunc(forms, isDefined); i >= 0 {
 			return forms[i]
 		}
@@ -81,7 +87,7 @@ func (e *SecretInTrafficError) Error() string {
 
 // Redact replaces the secret values in the hosts of a file. It returns a *SecretInTrafficError if one remains.
 func (h *SecretHosts) Redact(file *savedtraffic.File) error {
-	if h == nil || len(h.secrets.values) == 0 {
+	if h == nil || len(h.secrets.values)+len(h.suspects) == 0 {
 		return nil
 	}
 	err := file.ReplaceHosts(h.hide)
@@ -98,5 +104,6 @@ func (h *SecretHosts) Redact(file *savedtraffic.File) error {
 			return &SecretInTrafficError{variable, h.ambiguous.Has(value)}
 		}
 	}
+	h.saved = texts
 	return nil
 }

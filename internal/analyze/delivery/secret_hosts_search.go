@@ -26,24 +26,28 @@ type HostEvidence struct {
 }
 
 // MatchSecretHosts finds the secret values in the traffic data, and adds them to Secrets.
-// It renames the observed hosts to their forms in the mesh. The result is nil if the repository uses no variables.
+// It renames the observed hosts to their forms in the mesh. The result is nil if there are no variables.
 func (r *Repository) MatchSecretHosts(e HostEvidence) *SecretHosts {
 	s := &hostSearch{HostEvidence: e, scanner: scanner{inventory: r.inventory}, known: candidates{}, guessed: candidates{}}
 	s.findTemplates()
-	if len(s.templates)+len(e.Specified)+len(s.secrets.values) == 0 {
+	s.findUnknownVariables()
+	hasSavedPlaceholder := slices.ContainsFunc(observedHosts(e.Traffic), snapshot.HasVariable)
+	if len(s.templates)+len(e.Specified)+len(s.secrets.values)+len(s.unknown) == 0 && !hasSavedPlaceholder {
 		return nil
 	}
 	s.hosts = &SecretHosts{
 		values: map[string]string{}, templates: map[string]string{},
-		public: s.publicTexts(), ambiguous: sets.New[string](), inMesh: sets.New[string](),
+		public: s.publicTexts(), ambiguous: sets.New[string](), inMesh: sets.New[string](), imported: sets.New[string](),
 	}
 	s.indexHosts()
 	s.addSpecified()
 	s.guessFromTraffic()
 	s.selectValues()
+	s.dropCommittedValues()
 	s.hosts.secrets = s.secrets
+	s.findSuspects()
 	e.Traffic.ReplaceHosts(s.hosts.asInMesh)
-	s.protectImports()
+	s.addSavedPlaceholders()
 	r.Warnings = append(r.Warnings, s.warnings...)
 	return s.hosts
 }
@@ -62,7 +66,9 @@ type hostSearch struct {
 	scanner
 	HostEvidence
 	templates      []*naming.Template
-	observed       []string // the hosts without a placeholder, other than Services
+	called         []*naming.Template // the templates that can name the destination of a request
+	unknown        map[string]string  // see findUnknownVariables
+	observed       []string           // the hosts without a placeholder, other than Services
 	known, guessed candidates
 	hosts          *SecretHosts
 }
@@ -78,21 +84,45 @@ func (s *hostSearch) findTemplates() {
 		}
 		deployed := o.scalarsIn(cmp.Or(s.Deployed, s.options.Mesh))
 		for at, rendered := range scalarsOf(fieldsAt(o.value(), "spec")) {
-			if hostField.MatchString(at) {
-				s.addTemplates(rendered, deployed[at])
+			if !hostField.MatchString(at) {
+				continue
+			}
+			templates := s.matchTemplates(rendered, deployed[at])
+			s.templates = append(s.templates, templates...)
+			if !o.servesHosts() || backendField.MatchString(at) {
+				s.called = append(s.called, templates...)
 			}
 		}
 	}
 }
 
-func (s *hostSearch) addTemplates(rendered, deployed []string) {
-	withoutNamespace := func(host string) string { return strings.ToLower(host[strings.LastIndexByte(host, '/')+1:]) }
+// backendField matches the paths at which a route names its backend.
+var backendField = regexp.MustCompile(`\.(destination\.host|mirror\.host|urlRewrite\.hostname)$`)
+
+// servesHosts reports an object whose hosts are those of incoming requests. Names such as api and www are also common among
+// the hosts of other companies, so an observed host that resembles one shows nothing.
+func (o *object) servesHosts() bool {
+	switch o.id.Kind {
+	case "Gateway", "ListenerSet", "XListenerSet", "Ingress", "HTTPRoute", "GRPCRoute", "TLSRoute", "AuthorizationPolicy":
+		return true
+	case "VirtualService":
+		return slices.ContainsFunc(itemsAt(fieldsAt(o.value(), "spec"), "gateways"), func(name any) bool { return name != "mesh" })
+	}
+	return false
+}
+
+func withoutNamespace(host string) string {
+	return strings.ToLower(host[strings.LastIndexByte(host, '/')+1:])
+}
+
+// matchTemplates returns the templates of one field, and records the values that the cluster shows for them.
+func (s *hostSearch) matchTemplates(rendered, deployed []string) (templates []*naming.Template) {
 	for i, host := range rendered {
 		t := naming.ParseTemplate(withoutNamespace(host))
 		if t == nil {
 			continue
 		}
-		s.templates = append(s.templates, t)
+		templates = append(templates, t)
 		for j, actual := range deployed {
 			isCounterpart := i == j
 			if len(rendered) != len(deployed) {
@@ -106,6 +136,7 @@ func (s *hostSearch) addTemplates(rendered, deployed []string) {
 			}
 		}
 	}
+	return templates
 }
 
 // publicTexts returns the values of the var setting, and the hosts that manifests define literally.
@@ -123,27 +154,38 @@ func (s *hostSearch) publicTexts() sets.Set[string] {
 
 // indexHosts lists the hosts of the mesh and of the traffic data.
 func (s *hostSearch) indexHosts() {
-	observed := sets.New[string]()
-	for _, r := range s.Traffic.Records() {
-		observed.Insert(r.Host)
-	}
-	for _, call := range s.Traffic.EndedCalls() {
-		observed.Insert(call.Host)
-	}
-	s.observed = slices.DeleteFunc(sets.List(observed), snapshot.HasVariable)
+	s.observed = slices.DeleteFunc(observedHosts(s.Traffic), snapshot.HasVariable)
 	for _, view := range mesh.New(s.options.Mesh).Views {
 		names := naming.NewHosts(view)
 		s.hosts.inMesh = s.hosts.inMesh.Union(sets.KeySet(names.ByName))
 		s.observed = filter(s.observed, func(host string) bool { return names.ServiceName(host) == "" })
 	}
 	s.hosts.wildcards = filter(sets.List(s.hosts.inMesh), hostname.IsWildcard)
+	for i := range s.options.Mesh.Sidecars {
+		for _, host := range slices.Concat(hostLists(&s.options.Mesh.Sidecars[i])...) {
+			s.hosts.imported.Insert(withoutNamespace(host))
+		}
+	}
+}
+
+func (s *hostSearch) isObservedDomain(value string) bool {
+	return strings.Contains(value, ".") &&
+		slices.ContainsFunc(s.observed, func(host string) bool { return strings.HasSuffix("."+host, "."+value) })
+}
+
+// dropCommittedValues lets Sidecars contain the values of the var setting that the traffic confirms. Any other can be a dummy value.
+func (s *hostSearch) dropCommittedValues() {
+	for _, value := range s.Committed {
+		if s.isObservedDomain(value) {
+			s.secrets.values = filter(s.secrets.values, func(secret string) bool { return !strings.EqualFold(secret, value) })
+		}
+	}
 }
 
 // addSpecified adds the values of --var that are in a route, or that are the domain of an observed host.
 func (s *hostSearch) addSpecified() {
 	for placeholder, value := range s.Specified {
-		isObserved := slices.ContainsFunc(s.observed, func(host string) bool { return strings.HasSuffix("."+host, "."+value) })
-		isInUse := slices.Contains(s.secrets.values, value) || isObserved && strings.Contains(value, ".")
+		isInUse := slices.Contains(s.secrets.values, value) || s.isObservedDomain(value)
 		if isInUse && snapshot.HasVariable(placeholder) {
 			s.known[placeholder] = []string{value}
 		}
@@ -152,7 +194,7 @@ func (s *hostSearch) addSpecified() {
 
 // guessFromTraffic matches the templates with unknown values to the observed hosts that the mesh lacks.
 func (s *hostSearch) guessFromTraffic() {
-	for _, t := range s.templates {
+	for _, t := range s.called {
 		if t.IsBare || s.hosts.public.Has(t.Host) {
 			continue
 		}
@@ -216,19 +258,27 @@ func (s *hostSearch) selectValues() {
 
 // variableOf returns the name of a placeholder's variable. The output of a chart does not show it, so the usual spelling applies there.
 func (s *hostSearch) variableOf(placeholder string) string {
-	words := strings.TrimSuffix(strings.TrimPrefix(placeholder, "var-"), ".invalid")
-	return cmp.Or(s.secrets.variables[placeholder], strings.ToUpper(strings.ReplaceAll(words, "-", "_")))
+	return cmp.Or(s.secrets.variables[placeholder], s.unknown[placeholder], naming.VariableOf(placeholder))
 }
 
-// protectImports records the result of Secrets.MustImport.
-func (s *hostSearch) protectImports() {
-	s.secrets.observed = map[string]bool{}
-	guesses := slices.Concat(slices.Collect(maps.Values(s.guessed))...)
-	for _, r := range s.Traffic.Records() {
-		hasGuess := slices.ContainsFunc(guesses, func(value string) bool { return strings.Contains(r.Host, value) })
-		isAssumed := hasGuess || snapshot.HasVariable(r.Host)
-		if isAssumed && !r.Passthrough && s.secrets.VariableIn(r.Host) != "" {
-			s.secrets.observed[r.Host] = true
+// addSavedPlaceholders keeps the placeholders of saved traffic out of Sidecars, where they would match nothing.
+func (s *hostSearch) addSavedPlaceholders() {
+	for _, host := range observedHosts(s.Traffic) {
+		for _, placeholder := range cmp.Or(naming.ParseTemplate(host), &naming.Template{}).Placeholders {
+			if s.unknown[placeholder] != "" || isDomainPlaceholder(placeholder) {
+				s.secrets.add(placeholder, s.variableOf(placeholder))
+			}
 		}
 	}
+}
+
+func observedHosts(seen *traffic.Seen) []string {
+	observed := sets.New[string]()
+	for _, r := range seen.Records() {
+		observed.Insert(r.Host)
+	}
+	for _, call := range seen.EndedCalls() {
+		observed.Insert(call.Host)
+	}
+	return sets.List(observed)
 }

@@ -92,11 +92,7 @@ func (o *object) mayHaveVariables() bool {
 type Secrets struct {
 	values    []string          // the longest first
 	variables map[string]string // by value
-	observed  map[string]bool   // see MustImport
 }
-
-// MustImport reports an observed host that is only assumed to contain a secret value. That assumption must not remove its import.
-func (s Secrets) MustImport(host string) bool { return s.observed[host] }
 
 // add makes another value secret.
 func (s *Secrets) add(value, variable string) {
@@ -174,13 +170,15 @@ func (sc *scanner) findSecrets() {
 	sc.secrets = Secrets{values: values, variables: variables}
 }
 
+// mayHaveVariables avoids parsing the plain files that have none.
+func (d *deployer) mayHaveVariables() bool {
+	hasVariable := func(f render.File) bool { return bytes.Contains(f.Data, []byte("${")) }
+	return len(d.Files) == 0 || len(d.view.options.Variables) > 0 || slices.ContainsFunc(d.Files, hasVariable)
+}
+
 // substitutableObjects returns the routes and policies of the deployers that might use variables.
 func (inv *inventory) substitutableObjects() (objects []*object) {
-	hasVariable := func(f render.File) bool { return bytes.Contains(f.Data, []byte("${")) }
-	for _, d := range inv.deployers {
-		if len(d.Files) > 0 && len(d.view.options.Variables) == 0 && !slices.ContainsFunc(d.Files, hasVariable) {
-			continue
-		}
+	for _, d := range filter(inv.deployers, (*deployer).mayHaveVariables) {
 		objects = append(objects, filter(inv.objectsOf(d), func(o *object) bool { return o.id.ConfiguresTraffic() })...)
 	}
 	return objects

@@ -54,6 +54,7 @@ func (p *proposer) chooseDeliverable(all []Proposal) error {
 		}
 		if len(declined) == 0 {
 			p.addProposals(all, chosen, warnings)
+			p.warnOfVariables()
 			return nil
 		}
 		for _, namespace := range sortedKeys(declined) {

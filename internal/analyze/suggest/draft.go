@@ -28,7 +28,7 @@ type drafter struct {
 func newTrialDrafter(r *invocation, req *requirements, level Level) *drafter {
 	options := r.Options
 	options.Per = level
-	return &drafter{invocation: &invocation{ctx: r.ctx, Options: options, report: &Report{}}, requirements: req}
+	return &drafter{invocation: &invocation{ctx: r.ctx, Options: options, report: &Report{routed: r.report.routed}}, requirements: req}
 }
 
 // draft is a Sidecar that has not been verified and measured yet.

@@ -37,6 +37,7 @@ type hostList struct {
 	// narrowing never imports anything new.
 	limits  []entry
 	secrets delivery.Secrets
+	routed  map[string]bool // see routedHosts
 }
 
 // hasVariable reports a text with a placeholder, which matches nothing in the cluster, or with a value that must not be in Git.
@@ -70,7 +71,7 @@ func (l *hostList) add(e entry, evidence string) {
 		return
 	}
 	switch {
-	case e.namespace == "*" && l.secrets.MustImport(e.host): // --update then skips this Sidecar, and explains why
+	case l.hasVariable(e.host) && e.namespace == "*" && l.routed[e.host]: // --update then skips this Sidecar, and explains why
 		l.keep("*/"+e.host, evidence)
 	case l.hasVariable(e.host) && e.namespace == "*": // the input does not define it, and */* would import the whole mesh
 	case l.hasVariable(e.host):
@@ -245,6 +246,7 @@ func dialedDirectly(l *networking.IstioEgressListener) bool {
 func (dr *drafter) narrow(d *draft, index int, listener *networking.IstioEgressListener) *hostList {
 	t := d.target
 	l := &hostList{namespace: t.namespace, lines: needs{}, patterns: map[string][]string{}, secrets: dr.Destination.secrets()}
+	l.routed = dr.report.routed
 	if slices.Equal(listener.GetHosts(), []string{delivery.ImportNothing}) {
 		return l
 	}

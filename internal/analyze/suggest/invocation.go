@@ -23,7 +23,7 @@ func newInvocation(ctx context.Context, b *baseline, o Options) *invocation {
 		ConfigMapsUnread: livecluster.HasUnreadConfigMaps(b.snap),
 
 		current: b.current, dependencies: b.dependencies,
-		inManifests: SidecarKeys(o.Manifests), addOnly: o.AddOnly, hasRequestedLogs: o.AccessLogs,
+		inManifests: SidecarKeys(o.Manifests), addOnly: o.AddOnly, hasRequestedLogs: o.AccessLogs, routed: routedHosts(o.Traffic),
 	}
 	if b.snap.Partial != "" {
 		text := "only namespace " + b.snap.Partial + " was read, so the routes and policies of other namespaces are unknown"

@@ -63,6 +63,7 @@ type Report struct {
 	hasRequestedLogs bool
 	addOnly          bool
 	inManifests      map[snapshot.Key]bool // the Sidecars that were read from files
+	routed           map[string]bool       // see routedHosts
 	dependencies     *dependency.Index
 	silent           map[string][]string // see recordSilence
 

@@ -34,7 +34,7 @@ func (r *Report) WriteYAML(w io.Writer) error {
 		if err != nil {
 			return err
 		}
-		documents = append(documents, text)
+		documents = append(documents, r.withVariables(&p, text))
 	}
 	for _, setting := range r.NewLogSettings() {
 		documents = append(documents, setting.YAML)

@@ -40,3 +40,11 @@ func (e *Environment) PrepareToSave(ctx context.Context, in Input, seen *traffic
 
 // Redact replaces the values of Secrets in traffic data, or returns an error.
 func (e *Environment) Redact(data *savedtraffic.File) error { return e.secrets.Redact(data) }
+
+// WarningAfter lists the written hosts that might contain the value of a Secret, or returns "". Both e and written can be nil.
+func (e *Environment) WarningAfter(written *delivery.Update) string {
+	if e == nil {
+		return ""
+	}
+	return e.secrets.WarningAfter(written)
+}

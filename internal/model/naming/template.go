@@ -54,6 +54,17 @@ func FillPlaceholders(host string, values map[string]string) string {
 	return placeholder.ReplaceAllStringFunc(host, func(name string) string { return cmp.Or(values[name], name) })
 }
 
+// VariableOf returns the usual spelling of a placeholder's variable, such as SECRET_DOMAIN.
+func VariableOf(placeholder string) string {
+	words := strings.TrimSuffix(strings.TrimPrefix(placeholder, "var-"), ".invalid")
+	return strings.ToUpper(strings.ReplaceAll(words, "-", "_"))
+}
+
+// WithVariables replaces each placeholder in a host with a reference to its variable.
+func WithVariables(host string) string {
+	return placeholder.ReplaceAllStringFunc(host, func(name string) string { return "${" + VariableOf(name) + "}" })
+}
+
 // resolveTemplate returns the hosts that a name with placeholders can mean.
 // Saved traffic has such names instead of a Secret's value, while a cluster has the real hosts.
 func (x *Resolver) resolveTemplate(name, namespace string) (hosts []string) {
