@@ -21,12 +21,7 @@ func (f *suggestFlags) openTarget(ctx context.Context, g *global, in *input.Mesh
 	if err != nil {
 		return nil, err
 	}
-	origin := f.origin(g)
-	isSnapshotOfSettings := g.sources.On != "" && !g.sources.Cluster && !f.input.flags.Changed("on")
-	if !isSnapshotOfSettings {
-		origin.Mesh = cmp.Or(f.deployed, in.Snapshot)
-	}
-	err = f.refuseOrWarn(g, f.environment.CheckOrigin(origin))
+	err = f.checkOrigin(g, f.environment, in)
 	if err != nil || f.DeclaredOnly {
 		return repository, err
 	}
@@ -38,8 +33,23 @@ func (f *suggestFlags) openTarget(ctx context.Context, g *global, in *input.Mesh
 	return repository, err
 }
 
-func (f *suggestFlags) origin(g *global) update.Origin {
-	return update.Origin{Context: cmp.Or(g.context, f.traffic.server.context)}
+// checkOrigin refuses the data of another environment, unless the flags confirm it.
+func (f *suggestFlags) checkOrigin(g *global, environment *update.Environment, in *input.Mesh) error {
+	origin := update.Origin{
+		Context: cmp.Or(g.context, f.traffic.server.context), HasContextFlag: f.input.flags.Changed("context"), Clients: f.clients,
+	}
+	if f.input.flags.Changed("environment") {
+		origin.Environment = g.sources.Environment
+	}
+	isSnapshotOfSettings := g.sources.On != "" && !g.sources.Cluster && !f.input.flags.Changed("on")
+	if !isSnapshotOfSettings {
+		origin.Mesh = cmp.Or(f.deployed, in.Snapshot)
+	}
+	note, err := environment.CheckOrigin(origin)
+	if note != "" {
+		g.notef("%s", note)
+	}
+	return err
 }
 
 // checkSavedFile keeps --save-traffic from adding another cluster's traffic, or a Secret's value, to the file of an environment.
@@ -48,34 +58,28 @@ func (f *suggestFlags) checkSavedFile(ctx context.Context, g *global, in *input.
 		return nil
 	}
 	environment, err := update.EnvironmentWithTraffic(g.settingsFile, f.saveTraffic)
-	if environment != nil {
-		err = f.refuseOrWarn(g, environment.CheckOrigin(f.origin(g)))
-	}
 	if err != nil {
 		return usageError("--save-traffic: %w", err)
 	}
-	if environment == nil || f.target != nil { // openTarget finds the secret values
+	if environment == nil {
 		return nil
 	}
-	f.environment = environment
-	err = environment.PrepareToSave(ctx, f.updateInput(g, in), f.Traffic, f.deployed)
+	if f.target == nil { // otherwise, openTarget reads the repository
+		f.environment = environment
+		err = environment.PrepareToSave(ctx, f.updateInput(g, in), f.Traffic, f.deployed)
+	}
 	if err != nil {
 		g.notef("warning: check %s for the values of Secrets before you commit it, because the repository could not be read: %v",
 			f.saveTraffic, err)
 	}
+	if f.target != nil && environment.Name == g.sources.Environment { // openTarget has more evidence
+		return nil
+	}
+	err = f.checkOrigin(g, environment, in)
+	if err != nil {
+		return usageError("--save-traffic: %w", err)
+	}
 	return nil
-}
-
-// refuseOrWarn handles the sign that a cluster is another environment, if there is one.
-func (f *suggestFlags) refuseOrWarn(g *global, mismatch *update.Mismatch) error {
-	if mismatch == nil {
-		return nil
-	}
-	if f.input.flags.Changed("environment") && f.input.flags.Changed("context") {
-		g.notef("warning: %s", mismatch.Problem)
-		return nil
-	}
-	return &update.Incomplete{Reason: mismatch.Problem + " " + mismatch.Remedy}
 }
 
 // supplyCheck saves the traffic data for the check of what --update has written, and says what that check still lacks.

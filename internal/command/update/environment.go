@@ -19,7 +19,7 @@ type Environment struct {
 	all, own   settings.File
 	input      Input
 	secrets    *delivery.SecretHosts  // set by MatchSecretHosts
-	repository *delivery.Environments // nil if no manifest is written
+	repository *delivery.Environments // nil if it was not read
 }
 
 // EnvironmentOf returns the environment that deploys the target of a repository.

@@ -16,29 +16,36 @@ import (
 // Origin is where the data for an update comes from.
 type Origin struct {
 	// Context is the kubeconfig context of the mesh or of Prometheus. It can be empty.
-	Context string
+	Context        string
+	HasContextFlag bool
+	// Environment is the value of --environment. It can be empty.
+	Environment string
 	// Mesh is the input without any overlay. It can be nil.
-	Mesh *snapshot.Snapshot
+	Mesh    *snapshot.Snapshot
+	Clients Clients
 }
 
-// Mismatch describes a cluster that evidently is another environment.
-type Mismatch struct{ Problem, Remedy string }
+func (o *Origin) hasCluster() bool { return o.Mesh != nil && o.Mesh.Running() }
 
-// CheckOrigin returns nil unless the evidence fits another environment, and does not fit this one.
-// The evidence is the controllers that the cluster's resources name, or else the name of the context.
-func (e *Environment) CheckOrigin(origin Origin) *Mismatch {
+// CheckOrigin returns an *Incomplete if the evidence fits another environment better than this one, unless the flags confirm it.
+// The evidence is the controllers that the cluster's resources name, the name of the context, or the names of the workloads,
+// whichever decides first. The note is a line to print, or "".
+func (e *Environment) CheckOrigin(origin Origin) (note string, err error) {
 	if e.Name == "" {
-		return nil
+		return "", nil
 	}
 	var fitting map[string]string
-	if e.repository != nil && origin.Mesh != nil && origin.Mesh.Running() {
+	if e.repository != nil && origin.hasCluster() {
 		fitting = fitByControllers(e.Name, e.repository.Controllers(), controllersIn(origin.Mesh))
 	}
 	if len(fitting) == 0 {
 		fitting = fitByContext(e.all.Environments(), origin.Context)
 	}
-	if len(fitting) == 0 || fitting[e.Name] != "" {
-		return nil
+	switch isFitting := fitting[e.Name] != ""; {
+	case isFitting && len(fitting) == 1:
+		return "", nil
+	case isFitting, len(fitting) == 0:
+		return e.checkWorkloads(origin)
 	}
 	other := slices.Min(slices.Collect(maps.Keys(fitting)))
 	cluster := "The input's cluster"
@@ -47,7 +54,11 @@ func (e *Environment) CheckOrigin(origin Origin) *Mismatch {
 		cluster = "Context " + origin.Context
 		remedy = fmt.Sprintf("Specify --environment %s, or select the cluster of %s with --environment %[2]s --context NAME.", other, e.Name)
 	}
-	return &Mismatch{fmt.Sprintf("%s appears to be environment %s, not %s, because %s.", cluster, other, e.Name, fitting[other]), remedy}
+	problem := fmt.Sprintf("%s appears to be environment %s, not %s, because %s.", cluster, other, e.Name, fitting[other])
+	if origin.Environment == e.Name && origin.HasContextFlag {
+		return "warning: " + problem, nil
+	}
+	return "", &Incomplete{Reason: problem + " " + remedy}
 }
 
 func controllersIn(mesh *snapshot.Snapshot) []result.Ref {
