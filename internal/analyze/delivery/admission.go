@@ -27,7 +27,7 @@ func (pl *placer) checkCluster(p *placement) *Refusal {
 	if len(elsewhere) == 0 || len(elsewhere) < len(known) {
 		return nil
 	}
-	remedy := pl.separateRoot(p.Change)
+	remedy := separateNamespace(p.Change)
 	for _, other := range elsewhere[0].peers() {
 		hasManifests := other.root.layout == render.PlainFiles || other.root.layout == render.Kustomization
 		if hasManifests && !pl.hasRootInTarget(other) && other.defines(namespaceID(p.namespace())) {

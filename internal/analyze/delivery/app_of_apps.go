@@ -97,7 +97,7 @@ func (pl *placer) checkDirectoriesExist(c *Change, child *tenant) *Refusal {
 		dir := path.Join(pl.top().Key(), d.spec().Source.Path)
 		isSibling := d.isApplication() && d.parent == pl.declaration(child).deployer
 		if isSibling && strings.Contains(d.Manifest.Name, sidecarsName) && !isDirectory(dir) {
-			return c.refuse("The directory of %s does not exist. Create it with --update %s/.", pl.describe(d), pl.nameOf(dir))
+			return c.refuse("The directory of %s does not exist. Create it with --update %s/.", pl.describe(d), pl.nameOf(dir)).final()
 		}
 	}
 	return nil

@@ -51,6 +51,7 @@ func (pl *placer) planApplication(placements []*placement, suffix string) (app *
 		if refusal == nil {
 			accepted = append(accepted, p)
 		} else {
+			refusal.isOfPlace = true
 			refusals = append(refusals, p.advanceOrRefuse(refusal)...)
 		}
 	}

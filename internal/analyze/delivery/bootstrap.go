@@ -133,10 +133,10 @@ func (pl *placer) checkBootstrap(p *placement) *Refusal {
 		return nil
 	case missing.isCRD:
 		return p.refuse("In a new cluster, %s would never finish, because %s installs the CRD only afterward. %s",
-			pl.describe(d), pl.describe(missing.creator), pl.separateRoot(p.Change))
+			pl.describe(d), pl.describe(missing.creator), separateNamespace(p.Change))
 	case missing.creator.defines(namespaceID(p.namespace())):
 		return p.refuse("In a new cluster, %s would never finish, because %s creates the namespace only afterward. %s",
-			pl.describe(d), pl.describe(missing.creator), pl.separateRoot(p.Change))
+			pl.describe(d), pl.describe(missing.creator), separateNamespace(p.Change))
 	}
 	return p.refuse("In a new cluster, %s would never finish, because %s creates the namespace only afterward. "+
 		"Add a manifest of Namespace %s, with its current labels, to the %s.",

@@ -3,6 +3,7 @@ package delivery
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
@@ -104,10 +105,12 @@ type Refusal struct {
 	ManifestToAdd string
 
 	needsOnlyPermission bool // of an AppProject
+	// isOfPlace makes Prepare offer a separate directory. isFinal prevents that, because Reason names a path or is about the content.
+	isOfPlace, isFinal bool
 }
 
 func (c *Change) refuse(format string, args ...any) *Refusal {
-	return &Refusal{Object: c.Object, Namespace: c.namespace(), Reason: fmt.Sprintf(format, args...)}
+	return &Refusal{Object: c.Object, Namespace: c.namespace(), Reason: strings.TrimSpace(fmt.Sprintf(format, args...))}
 }
 
 // refuseEdit refuses a change that the user must make in a maintainer, such as a release.
@@ -115,6 +118,11 @@ func (c *Change) refuseEdit(cause, maintainer string) *Refusal {
 	refusal := c.refuse("%s In %s, %s. Commit and deploy that edit, and run the command again.", cause, maintainer, c.instruction())
 	refusal.Maintainer = maintainer
 	return refusal
+}
+
+func (r *Refusal) final() *Refusal {
+	r.isFinal = true
+	return r
 }
 
 func (c *Change) skip(format string, args ...any) *Refusal {

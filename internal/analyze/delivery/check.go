@@ -257,8 +257,8 @@ func (c *comparison) compareObjects(own []*placement) {
 		if len(suspects) == 0 {
 			suspects = c.placements
 		}
-		c.failures.add(fmt.Sprintf("Writing it would also change %s in %s. %s", examples(unexpected), c.describe(c.before), ownKustomization),
-			suspects...)
+		reason := fmt.Sprintf("Writing it would also change %s in %s.", examples(unexpected), c.describe(c.before))
+		c.failures.add(reason+" "+suspects[0].ownKustomization(), suspects...)
 	}
 }
 

@@ -2,7 +2,6 @@ package delivery
 
 import (
 	"cmp"
-	"context"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -62,20 +61,14 @@ func (e Environments) Controllers() map[string][]result.Ref {
 	return byEnvironment
 }
 
-// Deploys reports whether a written update changes a resource of the selected environment.
-func (e Environments) Deploys(ctx context.Context, u *Update) bool {
-	edits := filter(u.Edits, func(edit Edit) bool { return edit.Objects+edit.Listed > 0 || edit.Deleted })
-	if len(edits) == 0 || e.own() == nil {
-		return false
-	}
-	if e.inventory.selected != nil {
-		return true
-	}
-	// A directory of plain manifests also deploys a new file.
-	deployers, _ := e.inventory.render(ctx, e.own(), nil) // Prepare has rendered the same files
-	return slices.ContainsFunc(deployers, func(d *deployer) bool {
-		return slices.ContainsFunc(edits, func(edit Edit) bool { return d.readsFile(e.inventory.realPath(edit.Name)) })
-	})
+// Changes reports whether a written update changes a resource that the selected environment deploys, or can deploy after a commit.
+// repository is any path in the repository.
+func (e Environments) Changes(u *Update, repository string) bool {
+	changesResource := func(edit Edit) bool { return edit.Objects+edit.Listed > 0 || edit.Deleted }
+	inv := e.inventory
+	isInRepository := inv.top().Key() == source.Open(nil, repository).Root().Key()
+	canBeCommitted := isInRepository && !inv.local.Contains(inv.path)
+	return slices.ContainsFunc(u.Edits, changesResource) && (inv.selected != nil || canBeCommitted)
 }
 
 // Renderings returns the ways to render the repository in which a controller searches a directory above a file.

@@ -52,6 +52,7 @@ func (pl *placer) followSidecars(placements []*placement) (refusals []Refusal) {
 		p.methods = p.follows.methods[:1]
 		refusal := pl.checkAccepted(p)
 		if refusal != nil {
+			refusal.isOfPlace = true
 			refusals = append(refusals, *refusal)
 		}
 	}

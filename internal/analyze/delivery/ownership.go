@@ -48,7 +48,7 @@ func (pl *placer) checkLiteral(c *Change) *Refusal {
 	}
 	if name := pl.secrets.VariableIn(c.Manifest); name != "" {
 		return c.refuse("It would contain the value of the variable %s, which is secret or unknown. "+
-			"Write it yourself from the output of -o yaml, with ${%[1]s} instead of that value.", name)
+			"Write it yourself from the output of -o yaml, with ${%[1]s} instead of that value.", name).final()
 	}
 	return nil
 }
@@ -101,8 +101,10 @@ func withoutSelector(spec any) any {
 func (pl *placer) checkUnshared(c *Change, d *deployer, f *file) *Refusal {
 	switch sharers := filter(pl.sharers(d, f.path), c.mustSpare); {
 	case len(sharers) > 0 && pl.editsHosts(c):
-		return c.refuse("Narrowing it in %s would also affect %s. Move the Sidecar to files that only %s deploys. "+
+		refusal := c.refuse("Narrowing it in %s would also affect %s. Move the Sidecar to files that only %s deploys. "+
 			"To only add its missing hosts, specify --add-only.", f.name, pl.describeAll(sharers), pl.describe(d))
+		refusal.isOfPlace = true
+		return refusal
 	case len(sharers) > 0 && d.root.layout == render.Chart:
 		refusal := pl.refuseChart(c, d,
 			fmt.Sprintf("The %s is shared by %s and %s.", pl.describeRoot(d.root), pl.describe(d), pl.describeAll(sharers)))
@@ -130,7 +132,7 @@ func (c *Change) mustSpare(d *deployer) bool { return !c.belongsWithSidecars() |
 
 // refuseShared refuses a change to a file or directory that other deployers read.
 func (pl *placer) refuseShared(c *Change, d *deployer, name string, sharers []*deployer) *Refusal {
-	remedy := ownKustomization
+	remedy := c.ownKustomization()
 	if !c.belongsWithSidecars() && !d.evidence().isAssumed() {
 		own := "an overlay that lists " + pl.labelOf(d.root.dir) + " in its resources"
 		if d.root.layout == render.PlainFiles {

@@ -27,7 +27,7 @@ func (pl *placer) placeAddition(c *Change, suffix string) (*placement, *Refusal)
 	}
 	refusal := cmp.Or(pl.cannotCopy(c), pl.checkOneEnvironment(c, candidates))
 	if refusal != nil {
-		return nil, refusal
+		return nil, refusal.final()
 	}
 	usable, refusal := pl.usablePlaces(c, candidates, suffix)
 	// A log setting goes where the Sidecars are, unless their file cannot be written.
@@ -87,7 +87,7 @@ func (pl *placer) addFiles(p *placement, place *candidate, suffix string) *Refus
 	if supplied := cmp.Or(at.namespace, pl.namespaceOfTargetFile(p.namespace())); supplied != "" && supplied != p.namespace() {
 		if place.isIndirect {
 			return p.refuse("Its releases are declared by %s, which moves every resource to namespace %s. %s",
-				pl.describe(d), supplied, pl.separateRoot(p.Change))
+				pl.describe(d), supplied, separateNamespace(p.Change))
 		}
 		return p.skip("The resources in %s get the namespace %s when they are deployed. Update another path with -n %s.",
 			pl.label(), supplied, p.namespace())

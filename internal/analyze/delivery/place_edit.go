@@ -10,8 +10,6 @@ import (
 	"slices"
 )
 
-const ownKustomization = "Deploy the files through a kustomization that only this environment uses, and include it in --update."
-
 func (pl *placer) placeEdit(c *Change, o *object) (*placement, *Refusal) {
 	if d := o.deployer; d.Failure != "" {
 		return nil, c.refuse("Its deployer, %s, cannot be rendered: %s. Fix that first.", pl.describe(d), d.Failure)

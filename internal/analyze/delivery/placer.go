@@ -11,6 +11,7 @@ type placer struct {
 	*inventory
 	rankings map[string][]*candidate // by namespace
 	supplied map[string]bool         // see namespaceOfTargetFile
+	separate *separateDirectory      // see offerSeparateDirectory
 }
 
 // place returns a placement for each deployer that has the object, or one for a new object.
@@ -47,6 +48,7 @@ func (pl *placer) place(c *Change, suffix string) ([]*placement, *Refusal) {
 	}
 	p, refusal := pl.placeAddition(c, suffix)
 	if refusal != nil {
+		refusal.isOfPlace = c.belongsWithSidecars() && c.Manifest != ""
 		return nil, refusal
 	}
 	return []*placement{p}, pl.checkSidecarsAreDeployed(c)

@@ -25,7 +25,7 @@ func (pl *placer) noDeployer(c *Change) *Refusal {
 	for _, t := range pl.releasesIn(c.namespace()) {
 		if pl.declares(t.deployer) || pl.hasRootInTarget(t.deployer) {
 			return c.refuse("Its namespace is deployed by %s, and no directory in %s deploys plain manifests to that cluster. %s",
-				pl.describe(t.deployer), pl.label(), pl.separateRoot(c))
+				pl.describe(t.deployer), pl.label(), separateNamespace(c))
 		}
 	}
 	for _, v := range filter(pl.views, func(v *view) bool { return pl.selected == nil || v == pl.selected }) {
@@ -40,7 +40,8 @@ func (pl *placer) noDeployer(c *Change) *Refusal {
 			return isWorkload(doc.ID) && doc.Namespace == c.namespace()
 		})
 		if hasWorkloads && d.Selected && d.root.layout != render.NoRoot {
-			return c.skip("Nothing in %s deploys the workloads of namespace %s. They are in %s.", pl.label(), c.namespace(), pl.labelOf(d.root.dir))
+			return c.skip("Nothing in %s deploys the workloads of namespace %s. They are in %s.",
+				pl.label(), c.namespace(), pl.labelOf(d.root.dir)).final()
 		}
 	}
 	return c.skip("Nothing in %s deploys the workloads of namespace %s. Specify their directory with --update.", pl.label(), c.namespace())
@@ -109,22 +110,27 @@ func (pl *placer) aroundChart(c *Change, d *deployer) string {
 	near := pl.declaration(&tenant{deployer: d})
 	isOutsideTarget := near != nil && !pl.isInTarget(near)
 	if !isOutsideTarget || near.deployer.isPlain() || !near.deployer.mayShareCluster(d) {
-		return pl.separateRoot(c)
+		return separateNamespace(c)
 	}
 	return fmt.Sprintf("Specify a directory that contains the root that declares this environment's release, such as %s.",
 		pl.labelOf(near.deployer.root.dir))
 }
 
-// separateRoot is the remedy if no existing root can take a new object.
-func (pl *placer) separateRoot(c *Change) string {
-	const deploy = "deploy that directory to the workloads' cluster with its own Flux Kustomization or Argo CD Application"
-	if !c.belongsWithSidecars() {
-		return "Put the manifest of Namespace " + c.namespace() + ", with its current labels, in a new directory of this environment, and " +
-			deploy + ". Commit that, and include the directory in --update."
+const deploySeparately = "deploy that directory to the workloads' cluster with its own Flux Kustomization or Argo CD Application"
+
+// separateNamespace is the remedy if no existing root can take a new object. It is empty for Sidecars: see offerSeparateDirectory.
+func separateNamespace(c *Change) string {
+	if c.belongsWithSidecars() {
+		return ""
 	}
-	name := sidecarsName
-	if pl.selected != nil && pl.selected.environment != "" {
-		name += "-" + pl.selected.environment
+	return "Put the manifest of Namespace " + c.namespace() + ", with its current labels, in a new directory of this environment, and " +
+		deploySeparately + ". Commit that, and include the directory in --update."
+}
+
+// ownKustomization is the remedy for a shared file. It is empty for Sidecars, which have a simpler one: see offerSeparateDirectory.
+func (c *Change) ownKustomization() string {
+	if c.belongsWithSidecars() && c.Manifest != "" {
+		return ""
 	}
-	return "Write the Sidecars to a separate directory with --update " + pl.nameOf(path.Join(pl.top().Key(), name)) + "/, and " + deploy + "."
+	return "Deploy the files through a kustomization that only this environment uses, and include it in --update."
 }

@@ -3,6 +3,7 @@ package delivery_test
 import (
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -31,6 +32,10 @@ func labelingSet(mode string) string {
 		"generators: [{list: {elements: [{app: web}]}}], template: {metadata: {name: '{{app}}'}, spec: {"+
 			"source: {repoURL: 'https://git.example.com/a', path: prod/web}, destination: {namespace: shop}, "+
 			"syncPolicy: {syncOptions: [CreateNamespace=true], managedNamespaceMetadata: {labels: {mode: "+mode+"}}}}}")
+}
+
+func readingAll(cluster, excluded string) string {
+	return argo(cluster, "path: ., directory: {recurse: true, exclude: '"+excluded+"'}", cluster, "shop", "")
 }
 
 var remedies = map[string]remedy{
@@ -90,11 +95,26 @@ var remedies = map[string]remedy{
 	},
 	"shared directory": {
 		files:  with(fluxApps, tree{"clusters/dev/apps.yaml": flux("apps", "prod", ""), "prod/web.yaml": helmRelease("shop", "web", "")}),
-		change: narrow, refusal: "only this environment uses", second: command{target: "own"},
-		edits: tree{
-			"clusters/prod/apps.yaml": flux("apps", "own", ""), "own/kustomization.yaml": "resources: [../prod]\n",
-			"prod/kustomization.yaml": "resources: [web.yaml]\n",
+		change: narrow, refusal: "is shared by .* --update sidecars/", second: command{target: "sidecars/"},
+	},
+	"separate directory has another use": {
+		files: with(fluxApps, tree{
+			"clusters/dev/apps.yaml": flux("apps", "prod", ""), "prod/all.yaml": web, "sidecars/all.yaml": deployment("logs", "agent", ""),
+		}),
+		change: narrow, refusal: "--update sidecars-2/", second: command{target: "sidecars-2/"},
+	},
+	"separate directory is read by two controllers": {
+		files: tree{
+			"root.yaml": readingAll("dev", "root.yaml") + readingAll("prod", "root.yaml"), "prod/all.yaml": web,
+			".git/config": "[remote \"origin\"]\nurl = https://git.example.com/a\n",
 		},
+		change: narrow, first: command{target: "sidecars/"}, refusal: "argocd/dev .* skip sidecars, as with .* directory.exclude",
+		edits:  tree{"root.yaml": readingAll("dev", "{root.yaml,sidecars/*}") + readingAll("prod", "root.yaml")},
+		second: command{target: "sidecars/"},
+	},
+	"deployer in another repository": {
+		files:  tree{"prod/all.yaml": deployment("logs", "agent", "")},
+		change: narrow, refusal: "Nothing in prod deploys .* --update sidecars/", second: command{target: "sidecars/"},
 	},
 	"shared chart": {
 		files: with(appOfApps, tree{
@@ -220,6 +240,35 @@ func TestRemedies(t *testing.T) {
 			u = c.second.run(t, c.change)
 			if len(u.Refusals) > 0 {
 				t.Errorf("after the remedy: %+v", u.Refusals)
+			}
+		})
+	}
+}
+
+// Whatever else a refusal of a new Sidecar advises, the last path that it names takes the Sidecar.
+func TestRefusalsNameAnAcceptedPath(t *testing.T) {
+	namedPath := regexp.MustCompile(`.*--update (\S+/)`)
+	// These need another input or an edit first.
+	exceptions := []string{
+		"shared Sidecar", "file outside the target", "unreadable environment", "several environments",
+		"separate directory is read by two controllers",
+	}
+	for name, c := range remedies {
+		if c.change.Hosts == nil || c.link != "" || slices.Contains(exceptions, name) {
+			continue
+		}
+		t.Run(name, func(t *testing.T) {
+			enterRepository(t, c.files)
+			reason := c.first.run(t, c.change).Refusals[0].Reason
+			match := namedPath.FindStringSubmatch(reason)
+			if match == nil {
+				t.Fatalf("the refusal names no path: %s", reason)
+			}
+			next := c.first
+			next.target = match[1]
+			u := next.run(t, c.change)
+			if len(u.Refusals) > 0 || len(u.Places) != 1 {
+				t.Errorf("%s\nAfter that: %+v", reason, u.Refusals)
 			}
 		})
 	}

@@ -55,6 +55,14 @@ func (e *Edit) count(c *Change) {
 
 // Prepare places and checks the changes. It writes nothing.
 func (r *Repository) Prepare(ctx context.Context, batch Batch) (*Update, error) {
+	u, err := r.prepare(ctx, batch)
+	if err != nil {
+		return nil, err
+	}
+	return u, r.placer.offerSeparateDirectory(ctx, u.Refusals)
+}
+
+func (r *Repository) prepare(ctx context.Context, batch Batch) (*Update, error) {
 	u := &Update{Places: map[source.ID]Place{}, createsDirectory: r.IsDir}
 	placements, refusals := r.placer.placeAll(&batch)
 	app, unplanned := r.placer.planApplication(withoutRefused(placements, refusals), batch.Suffix)
@@ -79,7 +87,7 @@ func (r *Repository) Prepare(ctx context.Context, batch Batch) (*Update, error) 
 				return nil, err
 			}
 			if s.generalReader() != reader { // its controller decides what is accepted, and which annotations are needed
-				return r.Prepare(ctx, batch)
+				return r.prepare(ctx, batch)
 			}
 			s.checkIgnored(ctx)
 		}
@@ -140,7 +148,9 @@ func (list failures) retry() (refusals []Refusal) {
 		}
 		for _, p := range f.placements {
 			if len(retried) == 0 && !isHandled[p] {
-				refusals = append(refusals, *p.refuse("%s", f.reason))
+				refusal := p.refuse("%s", f.reason)
+				refusal.isOfPlace = p.belongsWithSidecars() && p.Manifest != ""
+				refusals = append(refusals, *refusal)
 			}
 			isHandled[p] = true
 		}

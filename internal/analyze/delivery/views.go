@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"path"
@@ -13,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/gitignore"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 )
 
 // unknownNamespace is rendered for the manifests to which nothing in the repository gives a namespace.
@@ -168,8 +170,7 @@ func (sc *scanner) selectView(ctx context.Context, environments []*view) (_ *vie
 	if i := slices.IndexFunc(environments, func(v *view) bool { return v.environment == sc.options.Selected }); i >= 0 {
 		sc.input = environments[i]
 		if len(using) > 0 && !slices.Contains(using, sc.input) {
-			return nil, fmt.Errorf("%s belongs to environment %s, but the input is environment %s. Specify a path of %[3]s",
-				sc.label(), namesOf(using), sc.options.Selected)
+			return nil, sc.ofOtherEnvironments(using)
 		}
 		return sc.input, nil
 	}
@@ -187,6 +188,21 @@ func (sc *scanner) selectView(ctx context.Context, environments []*view) (_ *vie
 			sc.label(), namesOf(rooted))
 	}
 	return sc.input, err
+}
+
+// ofOtherEnvironments rejects a target that the selected environment does not read.
+func (sc *scanner) ofOtherEnvironments(using []*view) error {
+	text := fmt.Sprintf("%s belongs to environment %s, but the input is environment %s. Specify a path of %[3]s, such as --update %s",
+		sc.label(), namesOf(using), sc.options.Selected, shell.Quote(filepath.ToSlash(sc.nameOf(sc.top().Key()))))
+	var environments []string
+	for _, v := range using {
+		isDeployed := func(d *deployer) bool { return sc.isActive(d) && (!d.isAssumed() || sc.isSpecific(d)) }
+		if slices.ContainsFunc(v.deployers, isDeployed) {
+			return errors.New(text)
+		}
+		environments = append(environments, v.environment)
+	}
+	return fmt.Errorf("%s. To use it for %s instead, %s", text, sc.options.Selected, sc.excludeStep(sc.path, environments))
 }
 
 func namesOf(environments []*view) string {

@@ -23,22 +23,20 @@ type Run struct {
 }
 
 // SupplyCheck saves the traffic behind an update in the environment's file, so that the pull request check has the same evidence.
-// The notes say what was saved, and what the check still lacks. It saves nothing unless the environment's manifests have changed.
+// The notes say what was saved, and what the check still lacks. It saves nothing unless the repository's manifests have changed.
 func (e *Environment) SupplyCheck(ctx context.Context, written *delivery.Update, run Run) (notes []textui.Note, err error) {
-	isOutsideEnvironments := e.Name == "" && len(e.all.Environments()) > 0
-	if written == nil || e.all.Name == "" || isOutsideEnvironments {
+	if written == nil || e.all.Name == "" || !e.repository.Changes(written, e.all.Name) {
 		return nil, nil
 	}
 	data, otherFiles := e.datedTraffic(run)
-	hasSetting := len(e.own.Values(settings.TrafficKey)) > 0
-	if !e.repository.Deploys(ctx, written) {
-		if data != nil && hasSetting && len(written.Places) > 0 {
-			notes = append(notes, textui.Note{Text: "The traffic data was not saved, because the environment does not deploy these files. " +
-				"The pull request that deploys them needs it, so run suggest with --prometheus and --save-traffic " + e.own.TrafficFiles()[0].Name +
-				" for that change."})
+	if isOutsideEnvironments := e.Name == "" && len(e.all.Environments()) > 0; isOutsideEnvironments {
+		if data != nil {
+			notes = append(notes, textui.Note{Text: notSaved + "No environment is selected. " +
+				"To save the data, discard this change, and run the command again with --environment."})
 		}
 		return notes, nil
 	}
+	hasSetting := len(e.own.Values(settings.TrafficKey)) > 0
 	if data != nil && hasSetting {
 		text, err := e.saveTraffic(ctx, data)
 		if err != nil {
