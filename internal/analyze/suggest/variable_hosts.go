@@ -14,11 +14,10 @@ func routedHosts(seen *traffic.Seen) map[string]bool {
 	if seen == nil {
 		return routed
 	}
-	for _, r := range seen.Records() {
-		routed[r.Host] = routed[r.Host] || !r.Passthrough
-	}
-	for _, call := range seen.EndedCalls() {
-		routed[call.Host] = true
+	for _, records := range [][]traffic.Record{seen.Records(), seen.MightRecur()} {
+		for i := range records {
+			routed[records[i].Host] = routed[records[i].Host] || !records[i].Passthrough
+		}
 	}
 	return routed
 }

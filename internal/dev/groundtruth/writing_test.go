@@ -39,6 +39,8 @@ type repository struct {
 	removed []pair
 	// mayRefuse is true if writing nothing is correct too.
 	mayRefuse bool
+	// skippable is a namespace that need not be narrowed. It can be empty.
+	skippable string
 }
 
 const prodDirectory = "prod"
@@ -50,6 +52,9 @@ var situations = map[string]func(t *testing.T, r *repository, d dice){
 	"canary":          addCanary,
 	"removed imports": removeEndedImports,
 	"retired client":  retireClient,
+	"secret domain":   callSecretDomain,
+	"own traffic":     useOwnTraffic,
+	"other traffic":   useStagingTraffic,
 }
 
 func newRepository(d dice) *repository {
@@ -188,7 +193,8 @@ func deployedSidecars(t *testing.T) *config {
 func (r *repository) checkUpdate(t *testing.T) {
 	r.checkOut(t)
 	status, stdout, stderr := run(t, append([]string{"suggest", "--update", prodDirectory}, r.flags...)...)
-	if status != plugin.ExitOK && !r.mayRefuse {
+	hasSkipped := status == plugin.ExitUnread && r.skippable != ""
+	if status != plugin.ExitOK && !hasSkipped && !r.mayRefuse {
 		t.Fatalf("%q: exit code %d\n%s%s", r.flags, status, stdout, stderr)
 	}
 	for _, deleted := range [][]string{nil, r.temporary} {
@@ -202,6 +208,9 @@ func (r *repository) checkUpdate(t *testing.T) {
 			}
 		}
 		unused := pair{r.clients[1], r.unusedServer()}
+		if r.skippable == unused.client.namespace {
+			unused.client = r.clients[3]
+		}
 		if deployed.isKnown(unused) && !r.mayRefuse {
 			t.Errorf("%q: no Sidecar removes %s\n%s%s", r.flags, unused, stdout, stderr)
 		}
