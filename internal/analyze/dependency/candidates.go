@@ -3,6 +3,7 @@ package dependency
 import (
 	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
@@ -14,29 +15,42 @@ type Candidate struct {
 	Host string
 	// InCluster is true for a Service, whose address the cluster would show. For other hosts, only DNS has the address.
 	InCluster bool
-	// NeedsProxy is true if an import would add TLS or a route, or would change the destination.
+	// NeedsProxy is true for another host if an import would add TLS or a route, or would change the destination.
 	NeedsProxy bool
 }
 
-// Candidates returns the omitted hosts that might have an address which resolves to no host of the input.
-func (c *SidecarCheck) Candidates(proxy *mesh.Proxy, s *scope.Scope, address netip.Addr, port int) (list []Candidate) {
+// Candidates returns the omitted hosts that might have the address of a log line, sorted. It is empty if the input shows which host
+// has it. An address that responds is taken to be outside the mesh, unless it might be that of a Service.
+func (c *SidecarCheck) Candidates(proxy *mesh.Proxy, s *scope.Scope, line *Observation) (list []Candidate) {
+	address, err := netip.ParseAddr(line.Host)
+	if err != nil {
+		return nil
+	}
+	all := c.Unscoped(proxy)
+	isOwner := func(r Record) bool { // the address range of a ServiceEntry can include other servers
+		svc := all.Service(r.Host)
+		return r.Service().Name != "" || svc != nil && svc.Port(line.Port) != nil
+	}
+	if slices.ContainsFunc(line.Records, isOwner) {
+		return nil
+	}
 	mightBeService := naming.MightBeInCluster(address) && !c.index.mesh.Snapshot.Running()
-	for _, svc := range c.Unscoped(proxy).Services {
-		declared := svc.Port(port)
-		if declared == nil {
+	for _, svc := range all.Services {
+		port := svc.Port(line.Port)
+		if port == nil {
 			continue
 		}
+		r := Record{Host: svc.Host, Port: line.Port, Kind: Observed, Passthrough: true}
 		inCluster := svc.Kubernetes && svc.ExternalName == ""
-		if inCluster && !mightBeService || !inCluster && !isFoundByName(proxy, svc.Service, declared.Protocol) {
-			continue
-		}
-		r := Record{Host: svc.Host, Port: port, Kind: Observed, Passthrough: true}
-		isListed := slices.ContainsFunc(list, func(other Candidate) bool { return other.Host == svc.Host })
-		if !isListed && c.Omits(s, proxy, r) {
-			list = append(list, Candidate{svc.Host, inCluster, c.needsProxy(proxy, r)})
+		switch {
+		case inCluster && mightBeService && c.Omits(s, proxy, r):
+			list = append(list, Candidate{Host: svc.Host, InCluster: true})
+		case !inCluster && !line.Answered && isFoundByName(proxy, svc.Service, port.Protocol) && c.Omits(s, proxy, r):
+			list = append(list, Candidate{Host: svc.Host, NeedsProxy: c.needsProxy(proxy, r)})
 		}
 	}
-	return list
+	slices.SortFunc(list, func(a, b Candidate) int { return strings.Compare(a.Host, b.Host) })
+	return slices.Compact(list)
 }
 
 // isFoundByName reports whether a client can use an external service without connecting to one of its declared addresses.

@@ -1,7 +1,6 @@
 package suggest
 
 import (
-	"net/netip"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
@@ -10,41 +9,54 @@ import (
 
 // checkAddress reports a logged address that an omitted host might have. A proxy without a listener for the port logs no name.
 func (s *signFinder) checkAddress(t *target, c *client, line *dependency.Observation, observed []dependency.Observation) {
-	address, err := netip.ParseAddr(line.Host)
-	if err != nil || len(line.Records) > 0 || line.Quiet >= dependency.EndedAfter {
+	if line.Quiet >= dependency.EndedAfter {
 		return
 	}
-	candidates := s.imports.Candidates(c.samples[0], s.base.scopeOf(c.samples[0]), address, line.Port)
-	sent := sentTraffic{line.Host, line.Port, line.End, line.Quiet}
+	candidates := s.imports.Candidates(c.samples[0], s.base.scopeOf(c.samples[0]), line)
+	if len(candidates) == 0 {
+		return
+	}
 	u := UnnamedTraffic{Address: withPort(line.Host, line.Port)}
-	needsProxy := false
-	for _, candidate := range candidates {
-		if _, isAcknowledged := t.acknowledgment(c, sentTraffic{candidate.Host, line.Port, line.End, line.Quiet}); !isAcknowledged {
-			u.Candidates = append(u.Candidates, candidate.Host)
-			u.needsCluster = u.needsCluster || candidate.InCluster
-			needsProxy = needsProxy || candidate.NeedsProxy
+	u.needsCluster = slices.ContainsFunc(candidates, func(one dependency.Candidate) bool { return one.InCluster })
+	state := failing // traffic to a Service loses mutual TLS even if it is answered
+	if !u.needsCluster {
+		needsProxy := slices.ContainsFunc(candidates, func(one dependency.Candidate) bool { return one.NeedsProxy })
+		state = s.stateOfLine(t, c, line, observed, needsProxy)
+	}
+	var acknowledged []AcknowledgedTraffic
+	for _, one := range candidates {
+		entry, found := t.acknowledgment(c, sentTraffic{one.Host, line.Port, line.End, line.Quiet})
+		if found {
+			acknowledged = append(acknowledged, AcknowledgedTraffic{s.findingOf(t, c.id()), withPort(one.Host, line.Port), entry.Reason})
+		} else {
+			u.Candidates = append(u.Candidates, one.Host)
 		}
 	}
-	slices.Sort(u.Candidates)
+	sent := sentTraffic{line.Host, line.Port, line.End, line.Quiet}
+	_, hasOwnEntry := t.acknowledgment(c, sent)
+	_, ignoresUnknown := t.acknowledgment(c, s.currentUnknown())
 	switch {
-	case u.needsCluster: // even answered traffic loses mutual TLS
-	case len(u.Candidates) == 0, !s.isOutage(t, c, line, observed, needsProxy):
-		return
+	case state == dormant:
+	case len(u.Candidates) == 0:
+		s.addAcknowledged(acknowledged[0])
+	case ignoresUnknown && !hasOwnEntry && !u.needsCluster:
+		s.addUnnamed(t, c, u, s.currentUnknown())
+	case state == usual && !hasOwnEntry:
+		s.warnf("Connections from %s to %s fail, and %s might have that address. The check ignores this failure, "+
+			"because it is as old as the data, or older than the client's Sidecar.", c.id(), u.Address, examples(u.Candidates))
 	default:
-		u.Unanswered = !line.ResponseUnknown
-		_, hasOwnEntry := t.acknowledgment(c, sent)
-		if _, ignoresUnknown := t.acknowledgment(c, s.currentUnknown()); ignoresUnknown && !hasOwnEntry {
-			sent = s.currentUnknown()
-		}
+		s.addUnnamed(t, c, u, sent)
 	}
-	s.addUnnamed(t, c, u, sent)
 }
 
-// isOutage reports whether a log line shows a failure that is neither old nor over. The metrics decide if they show the failure.
-func (s *signFinder) isOutage(t *target, c *client, line *dependency.Observation, observed []dependency.Observation, needsProxy bool) bool {
+// stateOfLine returns failing for an outage, usual for an old failure, and otherwise dormant. The metrics decide if they show a failure.
+func (s *signFinder) stateOfLine(
+	t *target, c *client, line *dependency.Observation, observed []dependency.Observation, needsProxy bool,
+) passthroughState {
 	if !isCurrentFailure(*line) {
-		return false
+		return dormant
 	}
+	mightBeNew := slices.ContainsFunc(observed, func(other dependency.Observation) bool { return mightBeOlderFailure(&other, line) })
 	for i := range observed {
 		series := &observed[i]
 		if !isUnnamedSeries(*series) || series.BlackHole != line.LoggedBlackHole {
@@ -52,18 +64,22 @@ func (s *signFinder) isOutage(t *target, c *client, line *dependency.Observation
 		}
 		state, _ := s.stateOf(t, c, series)
 		sent := sentDays(series)
+		failsToday := series.Activity.Failed&lastDay != 0 || series.BlackHole && sent&lastDay != 0
 		switch {
-		case state == failing, state == suspicious:
-			return true
-		case series.Activity.Failed&lastDay != 0, series.BlackHole && sent&lastDay != 0:
-			return slices.ContainsFunc(observed, func(other dependency.Observation) bool { return mightBeOlderFailure(&other, line) })
+		case state == failing, state == suspicious, failsToday && mightBeNew:
+			return failing
+		case failsToday:
+			return usual
 		case sent&lastDay == 0 && sent&lastTwoDays != 0:
-			return false
+			return dormant
 		}
 	}
-	// If the proxy only forwards the connection, an import cannot repair it.
+	// If the proxy would only forward the connection, an import cannot repair it.
 	isRefused := needsProxy && !line.ResponseUnknown && !line.Undated
-	return line.Quiet < timeline.Day && (line.LoggedBlackHole || isRefused)
+	if line.Quiet < timeline.Day && (line.LoggedBlackHole || isRefused) {
+		return failing
+	}
+	return dormant
 }
 
 // isCurrentFailure reports a log line that can belong to a failure on the last day. Days and log times can differ by up to a day.

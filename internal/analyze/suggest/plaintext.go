@@ -76,7 +76,8 @@ func (s *signFinder) checkDenial(r *traffic.Record, omitting []*target) (lacksCl
 		for _, c := range t.clients {
 			days := s.daysOf(t, c)
 			days.inherited = timeline.Set{}
-			if f := days.latestFailure(h); f.isNew && c.coverage.Age > 0 {
+			f := days.latestFailure(h)
+			if f.isNew && c.coverage.Age >= f.age {
 				suspects = append(suspects, suspect{t, c, f.age})
 			}
 		}

@@ -31,7 +31,8 @@ func CheckText(p *textui.Printer, r *suggest.Report, command Commands, all bool)
 	p.Blank()
 	printSome(p, missingFindings(r), len(r.Missing), p.Finding)
 	printRepairs(p, r, command)
-	needsLogs := len(signs.Unnamed)+len(signs.Plaintext) > 0
+	lacksAddress := func(u suggest.UnnamedTraffic) bool { return u.Address == "" }
+	needsLogs := slices.ContainsFunc(signs.Unnamed, lacksAddress) || len(signs.Plaintext) > 0
 	if needsLogs && len(r.AccessLogs) > 0 {
 		printLogAdvice(p, r)
 		p.Text("Then wait for the client's next request, and continue below.")
