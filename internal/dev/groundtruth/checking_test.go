@@ -42,6 +42,8 @@ type team struct {
 	// noise is a failure that the Sidecar has not caused. online is a working call to the internet.
 	noise, online schedule
 	unscraped     schedule
+	// onlyClientUnscraped is true if the rest of the namespace is scraped on every day.
+	onlyClientUnscraped bool
 }
 
 func newTeam(d dice, i int) *team {
@@ -69,6 +71,7 @@ func newTeam(d dice, i int) *team {
 	case 4:
 		first := 15 + d.IntN(80)
 		t.unscraped = repeating(first, first+d.IntN(12), 1)
+		t.onlyClientUnscraped = d.chance(70)
 		if d.chance(50) {
 			t.noise = repeating(0, checkedDays, 1)
 			return t
@@ -140,7 +143,7 @@ func (t *team) cluster() string {
 
 func (t *team) addMetrics(f *trafficFile) {
 	scraped := schedule(func(day int) bool { return !t.unscraped(day) })
-	f.addProxy(&workload{namespace: t.client.namespace, name: "old"}, scraped)
+	f.addProxy(&workload{namespace: t.client.namespace, name: "old"}, scraped.or(func(int) bool { return t.onlyClientUnscraped }))
 	scraped = scraped.and(repeating(t.deployed, checkedDays, 1))
 	f.addProxy(t.client, scraped)
 	f.addSeries(t.client, meshtest.ServiceHost(t.client.namespace+"/old"), scraped)

@@ -57,8 +57,8 @@ var situations = map[string]func(t *testing.T, r *repository, d dice){
 	"other traffic":   useStagingTraffic,
 }
 
-func newRepository(d dice) *repository {
-	r := &repository{files: map[string]string{}, flags: []string{"--per", pick(d, []string{"namespace", "workload"})}}
+func newRepository(d dice, level string) *repository {
+	r := &repository{files: map[string]string{}, flags: []string{"--per", level}}
 	if d.chance(50) {
 		r.flags = append(r.flags, "--exact")
 	}
@@ -120,9 +120,8 @@ func addCanary(t *testing.T, r *repository, d dice) {
 	args := []string{"suggest", "--canary", "deploy/" + r.clients[0].name, "-o", "yaml"}
 	r.files[prodDirectory+"/canary.yaml"] = mustRun(t, append(args, r.flags...)...)
 	r.temporary = append(r.temporary, r.clients[0].String()+"-canary")
-	if d.chance(50) { // the canary predates a call
-		r.calls = append(r.calls, pastCall{pair{r.clients[0], r.servers[len(r.calls)]}, repeating(savedDays-20, savedDays, 1)})
-	}
+	newerThanCanary := pair{r.clients[0], r.servers[len(r.calls)]}
+	r.calls = append(r.calls, pastCall{newerThanCanary, repeating(savedDays-20, savedDays, 1)})
 }
 
 // removeEndedImports gives the client in tools a Sidecar without the host of its daily call that has ended.
@@ -223,14 +222,16 @@ func (r *repository) unusedServer() *service {
 
 // A new or narrowed Sidecar imports each host that the traffic data shows in the last 400 days.
 func TestWritingRule(t *testing.T) {
-	forEachSeed(t, meshtest.Seeds(3, 30), func(t *testing.T, d dice) {
+	forEachSeed(t, meshtest.Seeds(2, 15), func(t *testing.T, d dice) {
 		for _, name := range slices.Sorted(maps.Keys(situations)) {
-			r := newRepository(d)
-			own := dice{rand.New(rand.NewPCG(d.Uint64(), 0))} // so that a situation can run alone
-			t.Run(name, func(t *testing.T) {
-				situations[name](t, r, own)
-				r.checkUpdate(t)
-			})
+			for _, level := range []string{"namespace", "workload"} {
+				r := newRepository(d, level)
+				own := dice{rand.New(rand.NewPCG(d.Uint64(), 0))} // so that a situation can run alone
+				t.Run(name+" per "+level, func(t *testing.T) {
+					situations[name](t, r, own)
+					r.checkUpdate(t)
+				})
+			}
 		}
 	})
 }
