@@ -46,21 +46,30 @@ func (h failureHistory) keepsRhythm(day int) bool {
 	return isUninterrupted || from(daysPerWeek).isWeekly() || from(2*daysPerWeek).isIrregular()
 }
 
-// isWeekly reports whether the weekdays that failed first have failed in every week, and the last run has no other weekday.
+// isWeekly reports whether the weekdays that failed first have failed in every week. Neither the last run nor all earlier runs
+// may include another weekday.
 func (h failureHistory) isWeekly() bool {
 	var first [daysPerWeek]byte
-	runStart := h.runStart()
-	for day := range len(h) {
+	marked := []byte(h)
+	const extraDay = '+'
+	for day, result := range marked {
 		weekday := day % daysPerWeek
-		switch result := h[day]; {
+		switch {
 		case result == unknownDay, result == first[weekday]:
 		case first[weekday] == 0 && day < len(h)-1:
 			first[weekday] = result
-		case result == clearDay, day >= runStart:
+		case result == clearDay:
 			return false
+		default:
+			marked[day] = extraDay
 		}
 	}
-	return true
+	runs := strings.Split(string(marked), string(clearDay))
+	isOnSchedule := func(run string) bool {
+		return strings.ContainsRune(run, failedDay) && !strings.ContainsRune(run, extraDay)
+	}
+	last := len(runs) - 1
+	return isOnSchedule(runs[last]) && slices.ContainsFunc(runs[:last], isOnSchedule)
 }
 
 // isIrregular reports whether a failure came and went in its first two weeks without following the days of the week,

@@ -27,6 +27,7 @@ func TestOldFailures(t *testing.T) {
 		"weekly, and a later outage":    {"...x... ...x... ..xx", false},
 		"weekly, and a later task":      {"...x... ...x.x. ...x.x", false},
 		"weekly, after a good run":      {"...x... ....... ...x", false},
+		"daily, from a late weekday":    {".....xx xxxxxxx .....xx", false},
 		"weekdays":                      {"xxx..xx xxx..xx xx", true},
 		"weekdays, and a later outage":  {"xxx..xx xxx..xx xxxx", false},
 		"twice a week, and an outage":   {".x..x.. .x..x.. .xx", false},

@@ -109,6 +109,18 @@ func (t *team) expectation(today int) (isReported, isCertain bool) {
 	return t.fails(lastScraped), true
 }
 
+// chart has one column for each day.
+func (t *team) chart(today int) string {
+	row := func(on schedule) (text string) {
+		for day := range today + 1 {
+			text += map[bool]string{true: "x", false: "."}[on(day)]
+		}
+		return text
+	}
+	return fmt.Sprintf("outages   %s\nnoise     %s\nunscraped %s\nthe client began on day %d, and its Sidecar on day %d",
+		row(t.fails), row(t.noise), row(t.unscraped), t.deployed, t.sidecarDay)
+}
+
 func (t *team) manifests(today int, annotation string) string {
 	hosts := []string{"./*"}
 	for _, o := range t.outages {
@@ -237,7 +249,7 @@ func checkDay(t *testing.T, teams []*team, today int, withLogs bool) (failing, h
 		case !isReported && got == 0:
 			healthy++
 		default:
-			t.Errorf("day %d, logs %t: %s has %d findings, but its outage is %t", today, withLogs, one.client, got, isReported)
+			t.Errorf("day %d, logs %t: %s has %d findings, but its outage is %t\n%s", today, withLogs, one.client, got, isReported, one.chart(today))
 		}
 	}
 	if (status == plugin.ExitOK) != (len(findings) == 0) {
