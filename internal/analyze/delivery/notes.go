@@ -65,7 +65,7 @@ func (s *stage) noteOnUndeployedTarget() string {
 	}
 	if len(others) > 1 || len(others) > 0 && s.inputHasRoots() {
 		return fmt.Sprintf("%s. Do not list it in %s, which would narrow the Sidecars of %s. "+
-			"Delete it, and specify this environment's own directory with --update.", undeployed, s.nameOf(k), s.describeAll(others))
+			"Deploy it separately, or from this environment's own overlay.", undeployed, s.nameOf(k), s.describeAll(others))
 	}
 	return fmt.Sprintf("%s. Add %s to the resources of %s.", undeployed, path.Base(s.path), s.nameOf(k))
 }

@@ -108,7 +108,7 @@ var remedies = map[string]remedy{
 			"root.yaml": readingAll("dev", "root.yaml") + readingAll("prod", "root.yaml"), "prod/all.yaml": web,
 			".git/config": "[remote \"origin\"]\nurl = https://git.example.com/a\n",
 		},
-		change: narrow, first: command{target: "sidecars/"}, refusal: "argocd/dev .* skip sidecars, as with .* directory.exclude",
+		change: narrow, first: command{target: "sidecars/"}, refusal: "exclude sidecars from .*argocd/dev .* directory.exclude",
 		edits:  tree{"root.yaml": readingAll("dev", "{root.yaml,sidecars/*}") + readingAll("prod", "root.yaml")},
 		second: command{target: "sidecars/"},
 	},

@@ -137,7 +137,8 @@ func (pl *placer) separateSteps(namespace string) (steps []string) {
 			describeEnvironments(dir.duplicates), name))
 	}
 	if len(readers) > 0 {
-		steps = append(steps, fmt.Sprintf("First make %s skip %s, as with .sourceignore or directory.exclude.", pl.describeAll(readers), name))
+		steps = append(steps, fmt.Sprintf("First exclude %s from %s, as with .sourceignore, directory.exclude or a generator's exclude.",
+			name, pl.describeAll(readers)))
 	}
 	return steps
 }

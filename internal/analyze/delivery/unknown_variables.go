@@ -110,5 +110,6 @@ func (h *SecretHosts) WarningAfter(u *Update) string {
 // adds reports whether a file gains an egress host. The update can be nil.
 func (u *Update) adds(host string) bool {
 	entry := []byte("/" + host)
-	return u != nil && slices.ContainsFunc(u.drafts, func(d *draft) bool { return bytes.Count(d.content, entry) > bytes.Count(d.raw, entry) })
+	gainsEntry := func(d *draft) bool { return bytes.Count(d.content, entry) > bytes.Count(d.raw, entry) }
+	return u != nil && slices.ContainsFunc(u.drafts, gainsEntry)
 }
