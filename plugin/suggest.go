@@ -109,7 +109,7 @@ type suggestFlags struct {
 	target      *delivery.Target    // of update
 	environment *update.Environment // likewise
 	written     *delivery.Update    // the Sidecars of update; can be nil
-	clients     update.Clients      // in the data of --traffic and --prometheus
+	observed    []string            // the workloads in the data of --traffic and --prometheus
 	deployed    *snapshot.Snapshot  // the mesh that the manifests are overlaid on; can be nil
 	invalid     []result.Diagnostic // the documents for which that mesh is used instead
 }

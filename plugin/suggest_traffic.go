@@ -8,7 +8,6 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/command/header"
-	"github.com/mesh-audit/mesh-audit/internal/command/update"
 	"github.com/mesh-audit/mesh-audit/internal/load/prometheus"
 	"github.com/mesh-audit/mesh-audit/internal/load/proxylogs"
 	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
@@ -31,7 +30,7 @@ func (f *suggestFlags) readTraffic(g *global) (*traffic.Seen, error) {
 	f.traffic.withActivity = true
 	seen, err := f.traffic.readFlags(g)
 	f.StaleDays = f.traffic.staleDays
-	f.clients = update.ClientsOf(seen) // before the environment's saved traffic is added, which would always fit it
+	f.observed = seen.Workloads() // before the environment's saved traffic is added, which would always fit it
 	if err == nil && savedtraffic.Exists(f.saveTraffic) && len(seen.Partial()) == 0 {
 		err = f.readSaved(g, seen, savedErr)
 	}

@@ -29,7 +29,8 @@ func (e *Environment) SupplyCheck(ctx context.Context, written *delivery.Update,
 		return nil, nil
 	}
 	data, otherFiles := e.datedTraffic(run)
-	if isOutsideEnvironments := e.Name == "" && len(e.all.Environments()) > 0; isOutsideEnvironments {
+	isOutsideEnvironments := e.Name == "" && len(e.all.Environments()) > 0
+	if isOutsideEnvironments {
 		if data != nil {
 			notes = append(notes, textui.Note{Text: notSaved + "No environment is selected. " +
 				"To save the data, discard this change, and run the command again with --environment."})

@@ -21,8 +21,9 @@ type Origin struct {
 	// Environment is the value of --environment. It can be empty.
 	Environment string
 	// Mesh is the input without any overlay. It can be nil.
-	Mesh    *snapshot.Snapshot
-	Clients Clients
+	Mesh *snapshot.Snapshot
+	// Observed are the workloads in the new traffic data, as "namespace/name".
+	Observed []string
 }
 
 func (o *Origin) hasCluster() bool { return o.Mesh != nil && o.Mesh.Running() }
@@ -41,7 +42,8 @@ func (e *Environment) CheckOrigin(origin Origin) (note string, err error) {
 	if len(fitting) == 0 {
 		fitting = fitByContext(e.all.Environments(), origin.Context)
 	}
-	switch isFitting := fitting[e.Name] != ""; {
+	isFitting := fitting[e.Name] != ""
+	switch {
 	case isFitting && len(fitting) == 1:
 		return "", nil
 	case isFitting, len(fitting) == 0:

@@ -8,38 +8,20 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
 	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
-// Clients are the workloads that send the requests in some traffic data, as "namespace/name".
-type Clients = sets.Set[string]
-
-// ClientsOf accepts nil.
-func ClientsOf(seen *traffic.Seen) Clients {
-	clients := Clients{}
-	if seen == nil {
-		return clients
-	}
-	for _, record := range seen.Records() {
-		for _, name := range record.Workloads {
-			clients.Insert(record.Namespace + "/" + name)
-		}
-	}
-	return clients
-}
-
 // observedWorkloads are the workloads that the cluster and the traffic data show.
 type observedWorkloads struct {
 	names sets.Set[string]
-	// isComplete reports that no other workload runs. Traffic data alone omits the workloads that send nothing.
+	// isComplete reports that no other workload runs. Traffic data omits the workloads without a proxy, and can omit idle ones.
 	isComplete bool
 }
 
 func (o *Origin) workloads() observedWorkloads {
-	observed := observedWorkloads{names: o.Clients.Clone()}
+	observed := observedWorkloads{names: sets.New(o.Observed...)}
 	if !o.hasCluster() {
 		return observed
 	}
@@ -81,7 +63,8 @@ func (o observedWorkloads) compare(selected, other *delivery.Workloads) workload
 		fit.lead += len(ownAbsent) - len(otherAbsent)
 		fit.absent = ownAbsent
 	}
-	if mightRunBoth := len(ownPresent) > len(ownAbsent); mightRunBoth {
+	mightRunBoth := len(ownPresent) > len(ownAbsent)
+	if mightRunBoth {
 		fit.lead = min(fit.lead, 0)
 	}
 	return fit
@@ -125,8 +108,9 @@ func (e *Environment) checkWorkloads(origin Origin) (note string, err error) {
 	case better != "" && isConfirmed:
 		return "warning: " + problem, nil
 	case better != "":
-		return "", &Incomplete{Reason: fmt.Sprintf("%s Specify --environment %s. If the data is from %s, confirm that with --environment %s.",
-			problem, shell.Quote(better), e.Name, shell.Quote(e.Name))}
+		remedy := fmt.Sprintf("Specify --environment %s. If the data is from %s, confirm that with --environment %s.",
+			shell.Quote(better), e.Name, shell.Quote(e.Name))
+		return "", &Incomplete{Reason: problem + " " + remedy}
 	case len(equal) > 0 && !isConfirmed:
 		return fmt.Sprintf("note: the data is assumed to be from environment %s, but it fits %s equally. To choose, specify --environment.",
 			e.Name, textui.Examples(equal, shownExamples)), nil

@@ -22,7 +22,7 @@ func (e *Environment) MatchSecretHosts(repository *delivery.Repository, seen *tr
 	})
 }
 
-// PrepareToSave reads the repository and calls MatchSecretHosts for a run that saves the environment's traffic without updating its manifests.
+// PrepareToSave reads the repository and calls MatchSecretHosts, for a run that saves the environment's traffic but updates no manifest.
 func (e *Environment) PrepareToSave(ctx context.Context, in Input, seen *traffic.Seen, deployed *snapshot.Snapshot) (err error) {
 	e.input = in
 	e.own, err = e.all.Select(e.Name)
