@@ -14,7 +14,9 @@ type failure struct {
 	idle time.Duration // since its last day
 	// continues is true if the data does not show that it has stopped.
 	continues bool
-	// isNew is false if it continues a failure that is as old as the data, or older than the client's first Sidecar.
+	// beganInData is false if it continues a failure that is as old as the data.
+	beganInData bool
+	// isNew is also false if it continues a failure that is older than the client's first Sidecar.
 	isNew bool
 }
 
@@ -80,10 +82,11 @@ func (d clientDays) latestFailure(h traffic.History) failure {
 	idleDays := len(all) - len(untilFailure)
 	daysSinceSidecar := (h.End.Unix() - d.firstSidecar + secondsPerDay - 1) / secondsPerDay
 	return failure{
-		age:       time.Duration(len(all)-untilFailure.runStart()) * timeline.Day,
-		idle:      time.Duration(idleDays) * timeline.Day,
-		continues: idleDays == 0 || d.alwaysRuns && all[len(untilFailure):].lengthsOf(clearDay) == nil,
-		isNew:     !untilFailure.endsWithOldFailure(len(all) - int(daysSinceSidecar)),
+		age:         time.Duration(len(all)-untilFailure.runStart()) * timeline.Day,
+		idle:        time.Duration(idleDays) * timeline.Day,
+		continues:   idleDays == 0 || d.alwaysRuns && all[len(untilFailure):].lengthsOf(clearDay) == nil,
+		beganInData: !untilFailure.endsWithOldFailure(0),
+		isNew:       !untilFailure.endsWithOldFailure(len(all) - int(daysSinceSidecar)),
 	}
 }
 

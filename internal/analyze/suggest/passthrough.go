@@ -44,7 +44,7 @@ func (s *signFinder) stateOf(t *target, c *client, o *dependency.Observation) (p
 	switch {
 	case f.isNew && f.continues:
 		return failing, f.age
-	case f.isNew && f.idle < timeline.Week:
+	case f.beganInData && !f.continues && f.idle < timeline.Week:
 		return ended, f.age
 	case c.beganRecently(o.Age) && sent&^o.Activity.Failed != 0:
 		return answered, o.Age
