@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/decide/verdict"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -44,7 +44,7 @@ func clearReportDir(dir string) error {
 		return nil
 	}
 	for _, name := range []string{"result.env", "report.md", "report.sarif", "report.html"} {
-		name = filepath.Join(dir, name)
+		name = slashpath.Join(dir, name)
 		if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() {
 			if err := os.Remove(name); err != nil {
 				return err
@@ -60,7 +60,7 @@ func (f *diffFlags) writeReportDir(g *global, combined *diffDocument, checked []
 		return err
 	}
 	write := func(name, format string) error {
-		return userfile.Write(filepath.Join(f.reportDir, name), 0o666, func(out io.Writer) error { return f.print(g, out, format, combined) })
+		return userfile.Write(slashpath.Join(f.reportDir, name), 0o666, func(out io.Writer) error { return f.print(g, out, format, combined) })
 	}
 	if err := errors.Join(write("report.md", "markdown"), write("report.sarif", "sarif"), write("report.html", "html")); err != nil {
 		return err
@@ -70,5 +70,5 @@ func (f *diffFlags) writeReportDir(g *global, combined *diffDocument, checked []
 		review = review || c.HasAccepted || gate.NeedsReview(c.Report)
 		blocked = blocked || gate.BlocksMerge(c.Report)
 	}
-	return userfile.WriteBytes(filepath.Join(f.reportDir, "result.env"), fmt.Appendf(nil, "review=%t\nblocked=%t\n", review, blocked), 0o666)
+	return userfile.WriteBytes(slashpath.Join(f.reportDir, "result.env"), fmt.Appendf(nil, "review=%t\nblocked=%t\n", review, blocked), 0o666)
 }

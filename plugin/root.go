@@ -122,8 +122,8 @@ func newRoot(streams genericiooptions.IOStreams, subcommands []subcommand) (*cob
 		Args:          knownCommand,
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 		// no command has one of its own
-		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
-			return cmp.Or(g.validate(), checkOutputFlag(cmd))
+		PersistentPreRunE: func(cmd *cobra.Command, args []string) error {
+			return cmp.Or(useSlashes(cmd, args), g.validate(), checkOutputFlag(cmd))
 		},
 		Annotations: map[string]string{cobra.CommandDisplayNameAnnotation: "kubectl mesh-audit"},
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -18,6 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/command/update"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -130,19 +130,14 @@ func repeatedValue(flag *pflag.Flag, value string) string {
 	return value
 }
 
-// pathFlags name a file, as do the flags that have a file completion.
-var pathFlags = []string{"save-traffic", "settings", "kubeconfig", "certificate-authority", "client-certificate", "client-key"}
-
 // absoluteValue keeps a value that is not a file, such as "-" or a Git revision.
 func absoluteValue(flag *pflag.Flag, value string) string {
 	value = repeatedValue(flag, value)
-	_, isFile := flag.Annotations[cobra.BashCompFilenameExt]
-	_, isDirectory := flag.Annotations[cobra.BashCompSubdirsInDir]
-	if !isFile && !isDirectory && !slices.Contains(pathFlags, flag.Name) {
+	if !isPathFlag(flag) {
 		return value
 	}
 	_, statErr := os.Stat(value)
-	absolute, err := filepath.Abs(value)
+	absolute, err := slashpath.Abs(value)
 	if statErr != nil || err != nil {
 		return value
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/injector"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 	"github.com/mesh-audit/mesh-audit/report"
 )
@@ -195,6 +196,7 @@ func readCalls(paths []string) (out []expect.Call, err error) {
 			if err != nil || entry.IsDir() || file != path && !slices.Contains([]string{".yaml", ".yml"}, filepath.Ext(file)) {
 				return err
 			}
+			file = slashpath.From(file)
 			text, err := userfile.Read(file, userfile.Config)
 			if err != nil {
 				return err

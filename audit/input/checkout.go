@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // readCheckout reads the named paths of a copy of the repository. As in a revision, file names and GitOps paths start at its root.
@@ -50,11 +51,11 @@ func (c *comparison) readCheckout(ctx context.Context, dir string, isBase bool) 
 
 // fromCheckout makes paths relative to a checkout. A path outside it becomes absolute.
 func fromCheckout(dir string, names ...string) (paths []string) {
-	root, _ := filepath.Abs(dir) // without a current directory, reading the paths fails
+	root, _ := slashpath.Abs(dir) // without a current directory, reading the paths fails
 	for _, name := range names {
-		name, _ = filepath.Abs(name)
-		if inside, err := filepath.Rel(root, name); err == nil && filepath.IsLocal(inside) {
-			name = filepath.ToSlash(inside)
+		name, _ = slashpath.Abs(name)
+		if inside, err := slashpath.Rel(root, name); err == nil && filepath.IsLocal(inside) {
+			name = inside
 		}
 		paths = append(paths, name)
 	}

@@ -2,7 +2,6 @@ package input
 
 import (
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -27,7 +26,7 @@ func (o *Options) checkOneCluster(files *load.Result) error {
 	return nil
 }
 
-func isBelow(file, dir string) bool { return strings.HasPrefix(filepath.ToSlash(file), dir+"/") }
+func isBelow(file, dir string) bool { return strings.HasPrefix(file, dir+"/") }
 
 // clusterDirectories returns the outermost directory of each cluster that contains no other cluster.
 // It returns nil unless there are several clusters and each has such a directory.
@@ -40,7 +39,7 @@ func clusterDirectories(clusters []install.Cluster) (dirs []string) {
 			return dir == path.Dir(dir) ||
 				slices.ContainsFunc(clusters, func(other install.Cluster) bool { return other != c && isBelow(other.Source.File, dir) })
 		}
-		dir := path.Dir(filepath.ToSlash(c.Source.File))
+		dir := path.Dir(c.Source.File)
 		if shared(dir) {
 			return nil
 		}

@@ -2,12 +2,12 @@ package input
 
 import (
 	"context"
-	"path/filepath"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/saved"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/gitignore"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -52,7 +52,7 @@ func (c *comparison) releaseValuesOfBase() (names []string) {
 	for _, release := range c.BaseInput.Rendering.Releases {
 		for _, values := range release.Values {
 			if values.File != "" {
-				names = append(names, filepath.Join(filepath.Dir(release.Source.File), values.File))
+				names = append(names, slashpath.Join(slashpath.Dir(release.Source.File), values.File))
 			}
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/revision"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // Places turns where things were read into places that annotations can have:
@@ -30,7 +31,7 @@ func NewPlaces(ctx context.Context) *Places {
 			return &Places{top, repo.Prefix}
 		}
 	}
-	here, err := filepath.Abs(".")
+	here, err := slashpath.Abs(".")
 	if err != nil {
 		here = "." // then absolute paths stay as they are
 	}
@@ -40,15 +41,15 @@ func NewPlaces(ctx context.Context) *Places {
 // inside is a path from the root, of a name relative to the current directory
 // or absolute; false if it leads elsewhere.
 func (p *Places) inside(name string) (string, bool) {
-	inside := path.Join(p.prefix, filepath.ToSlash(name))
+	inside := path.Join(p.prefix, slashpath.From(name))
 	if filepath.IsAbs(name) {
-		top, err1 := filepath.EvalSymlinks(p.top)
-		dir, err2 := filepath.EvalSymlinks(filepath.Dir(name))
-		rel, err3 := filepath.Rel(top, filepath.Join(dir, filepath.Base(name)))
+		top, err1 := slashpath.EvalSymlinks(p.top)
+		dir, err2 := slashpath.EvalSymlinks(slashpath.Dir(name))
+		rel, err3 := slashpath.Rel(top, slashpath.Join(dir, filepath.Base(name)))
 		if errors.Join(err1, err2, err3) != nil {
 			return "", false
 		}
-		inside = filepath.ToSlash(rel)
+		inside = rel
 	}
 	return inside, fs.ValidPath(inside) && name != generator.OutputName
 }
@@ -133,7 +134,7 @@ func (p *Places) has(head *Mesh, file string) bool {
 			return err == nil
 		}
 	}
-	_, err := os.Stat(filepath.Join(p.top, filepath.FromSlash(file)))
+	_, err := os.Stat(slashpath.Join(p.top, file))
 	return err == nil
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/saved"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 	"github.com/mesh-audit/mesh-audit/internal/shared/background"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // Remote is another cluster of the mesh. Exactly one of Path and Context is set.
@@ -48,7 +49,7 @@ func ParseRemotes(values []string) (remotes []Remote, err error) {
 		case live:
 			remotes = append(remotes, Remote{Name: name, Context: kubeContext})
 		default:
-			remotes = append(remotes, Remote{Name: name, Path: source})
+			remotes = append(remotes, Remote{Name: name, Path: slashpath.From(source)})
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%q: %w", value, err)
@@ -262,7 +263,7 @@ func (c *comparison) isVersioned(ctx context.Context, path string) bool {
 // warnIfAlsoLocal warns if -R reads a remote cluster's manifests into the local cluster too, which hides the differences between them.
 func (o *Options) warnIfAlsoLocal(remote Remote) {
 	for _, dir := range o.Filenames {
-		below, err := filepath.Rel(dir, remote.Path)
+		below, err := slashpath.Rel(dir, remote.Path)
 		if o.Recursive && remote.Path != "" && err == nil && below != "." && filepath.IsLocal(below) &&
 			filepath.Ext(below) != ".snap" && len(o.Exclude) == 0 {
 			o.Notef("warning: -f %s includes %s, so the manifests of cluster %s are also read as part of the local cluster. "+

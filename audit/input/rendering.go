@@ -2,11 +2,11 @@ package input
 
 import (
 	"errors"
-	"path/filepath"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // asMisuse marks the loading errors that a different command line resolves.
@@ -46,7 +46,7 @@ func (c *comparison) renderingInTree(typed *render.Settings) (render.Settings, e
 	for _, name := range typed.Values {
 		inside, err := c.inRepository(name)
 		if err != nil { // the same file on disk applies to both sides
-			if inside, err = filepath.Abs(name); err != nil {
+			if inside, err = slashpath.Abs(name); err != nil {
 				return out, err
 			}
 		}
@@ -82,7 +82,7 @@ func (c *comparison) fromCurrentDirectory(err error) error {
 	}
 	relative := func(names []string) (out []string) {
 		for _, name := range names {
-			if rel, err := filepath.Rel(c.repo.Prefix, name); err == nil {
+			if rel, err := slashpath.Rel(c.repo.Prefix, name); err == nil {
 				name = rel
 			}
 			out = append(out, name)

@@ -67,7 +67,7 @@ type Diff struct {
 
 // DiffSide describes the mesh before the change (base) or after the change (head).
 type DiffSide struct {
-	Label string   `json:"label"` // the path or Git revision, as specified on the command line
+	Label string   `json:"label"` // the path, with forward slashes on every system, or the Git revision
 	Mesh  MeshInfo `json:"mesh"`
 }
 

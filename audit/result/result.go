@@ -9,7 +9,7 @@ import (
 
 // Source is where an object was read from. The zero Source is the live cluster.
 type Source struct {
-	File string `json:"file,omitempty"` // file path as specified on the command line, or "-" for standard input
+	File string `json:"file,omitempty"` // file path, with forward slashes on every system, or "-" for standard input
 	Line int    `json:"line,omitempty"` // line on which the resource starts, counted from 1; 0 if unknown
 }
 

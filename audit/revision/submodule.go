@@ -2,7 +2,8 @@ package revision
 
 import (
 	"os"
-	"path/filepath"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // submodule returns the files of a submodule at the commit that the tree records.
@@ -21,8 +22,8 @@ func (t *Tree) submodule(name, commit string) *Tree {
 	if err != nil {
 		return nil
 	}
-	dir := filepath.Join(top, filepath.FromSlash(name))
-	if _, err := os.Lstat(filepath.Join(dir, ".git")); err == nil {
+	dir := slashpath.Join(top, name)
+	if _, err := os.Lstat(slashpath.Join(dir, ".git")); err == nil {
 		t.submodules[name], _ = (&Repo{dir: dir, top: dir}).Tree(t.ctx, commit) // nil if the clone lacks the commit
 	}
 	return t.submodules[name]

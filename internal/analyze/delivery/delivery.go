@@ -21,6 +21,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // Target is the file or directory that limits all writes.
@@ -62,12 +63,12 @@ func (t *Target) Dir() string {
 	case isDirectory(t.Name):
 		return t.Name
 	}
-	return filepath.Dir(filepath.Clean(t.Name))
+	return slashpath.Dir(slashpath.Clean(t.Name))
 }
 
 // Label names a path inside a sentence, where bare dots would look like punctuation.
 func Label(name string) string {
-	switch clean := filepath.Clean(name); {
+	switch clean := slashpath.Clean(name); {
 	case clean == ".":
 		return "the current directory"
 	case filepath.Base(clean) == "..":
@@ -85,12 +86,12 @@ func (t *Target) contains(name string) bool { return t.isEverywhere || source.Co
 // nameOf returns the name of a path for the user.
 func (t *Target) nameOf(name string) string {
 	if name == t.path {
-		return filepath.Clean(t.Name)
+		return slashpath.Clean(t.Name)
 	}
 	if !t.isEverywhere && t.contains(name) {
-		return filepath.Join(t.Name, strings.TrimPrefix(name, t.path))
+		return slashpath.Join(t.Name, strings.TrimPrefix(name, t.path))
 	}
-	if relative, err := filepath.Rel(source.RealPath("."), name); err == nil {
+	if relative, err := slashpath.Rel(source.RealPath("."), name); err == nil {
 		return relative
 	}
 	return name

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // inputOptions omits snapshots and streams. For a manifest in a target directory, it adds what is deployed with that file:
@@ -19,14 +19,14 @@ func (sc *scanner) inputOptions() render.Options {
 	options.Filenames = nil
 	directories := map[string]bool{}
 	for _, pattern := range sc.options.Input.Filenames {
-		matches, _ := filepath.Glob(pattern) // reading the input has reported an invalid pattern
+		matches, _ := slashpath.Glob(pattern) // reading the input has reported an invalid pattern
 		if _, err := os.Stat(pattern); err == nil {
 			matches = []string{pattern}
 		}
 		for _, name := range matches {
 			isInTarget := sc.IsDir && !sc.isEverywhere && sc.contains(sc.realPath(name))
 			if isManifest(name) && isInTarget {
-				directories[filepath.Dir(name)] = true
+				directories[slashpath.Dir(name)] = true
 			}
 			if isManifest(name) || isDirectory(name) || sc.realPath(name) == sc.path {
 				options.Filenames = append(options.Filenames, name)
@@ -58,7 +58,7 @@ func isManifest(name string) bool {
 func filesWithSidecars(dir string) (names []string) {
 	entries, _ := os.ReadDir(dir) // the input has read a file in it
 	for _, entry := range entries {
-		name := filepath.Join(dir, entry.Name())
+		name := slashpath.Join(dir, entry.Name())
 		if !isManifest(name) {
 			continue
 		}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -117,7 +116,7 @@ func (pl *placer) probe(ctx context.Context, name string) (*separateDirectory, e
 // separateSteps returns the sentences of the remedy for a namespace.
 func (pl *placer) separateSteps(namespace string) (steps []string) {
 	dir := pl.separate
-	name := filepath.ToSlash(pl.nameOf(dir.path))
+	name := pl.nameOf(dir.path)
 	option := "--update " + shell.Quote(name+"/")
 	isElsewhere := func(o *object) bool { return !source.Contains(dir.path, o.path) }
 	readers := dir.foreign

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"path"
-	"path/filepath"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -13,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/gitignore"
 	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // markRepeated finds the controllers that one environment reaches in several ways, such as through two bootstrap Applications.
@@ -144,7 +144,7 @@ func (sc *scanner) findUnreadEnvironment(ctx context.Context) {
 	}
 	for _, v := range filter(sc.views, func(v *view) bool { return v.environment != "" && v != sc.selected }) {
 		for _, pattern := range slices.Concat(v.options.Filenames, v.options.Kustomizations) {
-			matches, _ := filepath.Glob(pattern) // rendering has reported an invalid pattern
+			matches, _ := slashpath.Glob(pattern) // rendering has reported an invalid pattern
 			if len(matches) == 0 && source.Open(nil, pattern).IsMissing() {
 				found("The path %s of environment %s does not exist. Restore it, or remove it from the settings.", pattern, v.environment)
 			}

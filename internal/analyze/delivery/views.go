@@ -15,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/gitignore"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // unknownNamespace is rendered for the manifests to which nothing in the repository gives a namespace.
@@ -193,7 +194,7 @@ func (sc *scanner) selectView(ctx context.Context, environments []*view) (_ *vie
 // ofOtherEnvironments rejects a target that the selected environment does not read.
 func (sc *scanner) ofOtherEnvironments(using []*view) error {
 	text := fmt.Sprintf("%s belongs to environment %s, but the input is environment %s. Specify a path of %[3]s, such as --update %s",
-		sc.label(), namesOf(using), sc.options.Selected, shell.Quote(filepath.ToSlash(sc.nameOf(sc.top().Key()))))
+		sc.label(), namesOf(using), sc.options.Selected, shell.Quote(sc.nameOf(sc.top().Key())))
 	var environments []string
 	for _, v := range using {
 		isDeployed := func(d *deployer) bool { return sc.isActive(d) && (!d.isAssumed() || sc.isSpecific(d)) }
@@ -280,7 +281,7 @@ func (sc *scanner) selectFromTarget(ctx context.Context, surroundings *view) err
 	sc.countAll(sc.active)
 	known := sc.active
 	sc.active = filter(known, func(d *deployer) bool { return !d.isRepeated })
-	target, err := sc.addView(ctx, "", sc.optionsFor(filepath.Clean(sc.Name)))
+	target, err := sc.addView(ctx, "", sc.optionsFor(slashpath.Clean(sc.Name)))
 	if err != nil {
 		return err
 	}

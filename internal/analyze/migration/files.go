@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -17,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // This file turns a step into changes of a repository's files.
@@ -40,7 +40,7 @@ func (p *Plan) Directory() string {
 	for i := range p.Steps {
 		for _, o := range filter(p.Steps[i].origins, func(o Origin) bool { return o.writtenFile != "" }) {
 			if common.IsZero() {
-				common = source.Open(nil, filepath.Dir(o.writtenFile))
+				common = source.Open(nil, slashpath.Dir(o.writtenFile))
 			}
 			for file := common.At(source.RealPath(o.writtenFile)); !common.Contains(file) && common.Dir() != common; {
 				common = common.Dir()

@@ -3,7 +3,6 @@ package setup
 import (
 	"cmp"
 	"embed"
-	"path/filepath"
 	"regexp"
 	"runtime/debug"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/shared/project"
 	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -86,7 +86,7 @@ func (r *Repository) Jobs(system, version string) File {
 		Submodules, Included, FailOn bool
 		Render                       string // a YAML scalar
 		Repository                   string // that publishes mesh-audit
-	}{pin: pinOf(version, ownCommit()), Submodules: exists(filepath.Join(root, ".gitmodules")), FailOn: lacksConditions(root)}
+	}{pin: pinOf(version, ownCommit()), Submodules: exists(slashpath.Join(root, ".gitmodules")), FailOn: lacksConditions(root)}
 	job.Repository = project.Repository
 	next := "Merge the job with the settings file."
 	if r.Generator != "" {
@@ -99,8 +99,8 @@ func (r *Repository) Jobs(system, version string) File {
 		name = ".gitlab-ci.yml"
 		requirement = "require pipelines to succeed"
 		next = "For merge request comments, set the CI/CD variable MESH_AUDIT_GITLAB_TOKEN. " + next
-		pipeline, _ := userfile.Read(filepath.Join(root, name), userfile.Config) // a missing file has no job
-		job.Included = exists(filepath.Join(root, name)) && !gitLabJob.Match(pipeline)
+		pipeline, _ := userfile.Read(slashpath.Join(root, name), userfile.Config) // a missing file has no job
+		job.Included = exists(slashpath.Join(root, name)) && !gitLabJob.Match(pipeline)
 		if job.Included {
 			name = ".gitlab/mesh-audit.yml"
 			next = `Add "local: ` + name + `" to the "include" list in .gitlab-ci.yml. The job joins your merge request or branch ` +
@@ -110,7 +110,7 @@ func (r *Repository) Jobs(system, version string) File {
 	var text strings.Builder
 	_ = template.Must(template.ParseFS(jobTemplates, "ci_"+system+".tmpl")).Execute(&text, job) // only a wrong template can fail
 	next = strings.TrimSpace(job.DevNote + " " + next)
-	return File{Name: filepath.Join(root, name), Text: text.String(), NextStep: next, Requirement: requirement}
+	return File{Name: slashpath.Join(root, name), Text: text.String(), NextStep: next, Requirement: requirement}
 }
 
 // renderInput returns the YAML value that passes a command to a job, so that the CI system expands nothing in it.

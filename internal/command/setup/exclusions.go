@@ -3,7 +3,6 @@ package setup
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // probeManifest takes the place of one of our files, so that rendering shows which controllers would read that file.
@@ -74,7 +74,7 @@ func (d *discovery) exclusions(ctx context.Context, file *settings.File, environ
 	selected, _ := file.Select(environment) // RenderOptions has selected it too
 	names := append(selected.Values(settings.TrafficKey), file.Name)
 	for _, dir := range selected.Values("accepted") {
-		names = append(names, filepath.Join(dir, "change.yaml"))
+		names = append(names, slashpath.Join(dir, "change.yaml"))
 	}
 	return Exclusions(ctx, options, names...)
 }

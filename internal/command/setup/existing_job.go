@@ -3,10 +3,10 @@ package setup
 import (
 	"io/fs"
 	"os"
-	"path/filepath"
 	"regexp"
 
 	"github.com/mesh-audit/mesh-audit/internal/shared/project"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -33,7 +33,7 @@ func FindJob(root, version string) Job {
 	} {
 		names, _ := fs.Glob(os.DirFS(root), place.pattern) // the patterns are valid
 		for _, name := range names {
-			name = filepath.Join(root, name)
+			name = slashpath.Join(root, name)
 			text, _ := userfile.Read(name, userfile.Config) // an unreadable file runs no job
 			text = yamlComment.ReplaceAll(text, nil)
 			if !checkStep.Match(text) {

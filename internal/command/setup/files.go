@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/shared/project"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
@@ -33,8 +33,8 @@ func Root() string { return source.Open(nil, ".").Root().String() }
 // ExistingSettings returns the name of the settings file in root, or "".
 func ExistingSettings(root string) string {
 	for _, name := range []string{settings.FileName, ".mesh-audit.yml"} {
-		if exists(filepath.Join(root, name)) {
-			return filepath.Join(root, name)
+		if exists(slashpath.Join(root, name)) {
+			return slashpath.Join(root, name)
 		}
 	}
 	return ""
@@ -60,7 +60,7 @@ func Create(files []File) error {
 		}
 	}
 	for _, f := range files {
-		if err := os.MkdirAll(filepath.Dir(f.Name), 0o777); err != nil {
+		if err := os.MkdirAll(slashpath.Dir(f.Name), 0o777); err != nil {
 			return err
 		}
 		out, err := os.OpenFile(f.Name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
@@ -146,5 +146,5 @@ func (r *Repository) Settings() File {
 		list("var: # placeholders; replace them with the real values", e.Variables, unchanged)
 		writeTrafficSetting(&text, e.Name)
 	}
-	return File{Name: filepath.Join(r.Root, settings.FileName), Text: text.String()}
+	return File{Name: slashpath.Join(r.Root, settings.FileName), Text: text.String()}
 }

@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"path/filepath"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -37,7 +37,7 @@ func FromGenerator(ctx context.Context, command string, log io.Writer) (*Reposit
 func FromSettings(ctx context.Context, file settings.File, command string, log io.Writer) (*Repository, error) {
 	d := newDiscovery(command, log)
 	defer d.pool.Close()
-	repo := &Repository{Root: filepath.Dir(file.Name), Generator: command}
+	repo := &Repository{Root: slashpath.Dir(file.Name), Generator: command}
 	for _, name := range file.WithInput(command != "") {
 		check := &trial{settings: &file, environment: name, rendering: d.rendering()}
 		e := &Environment{Environment: render.Environment{Name: name}, Obstacles: check.run(ctx), needsDownloads: command == ""}

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,6 +19,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // Repository is the result of discovery. Paths are relative to the current directory.
@@ -303,10 +303,10 @@ func (r *Repository) makeNamesUnique() {
 
 // fromRoot converts a path for a file in the repository's root.
 func (r *Repository) fromRoot(name string) string {
-	root, rootErr := filepath.Abs(r.Root)
-	abs, absErr := filepath.Abs(name)
-	if relative, err := filepath.Rel(root, abs); errors.Join(rootErr, absErr, err) == nil {
+	root, rootErr := slashpath.Abs(r.Root)
+	abs, absErr := slashpath.Abs(name)
+	if relative, err := slashpath.Rel(root, abs); errors.Join(rootErr, absErr, err) == nil {
 		name = relative
 	}
-	return filepath.ToSlash(name)
+	return name
 }

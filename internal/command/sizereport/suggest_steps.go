@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/command/update"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -87,18 +88,18 @@ func (c Commands) repairPath(findings ...*suggest.Finding) (common string) {
 	for _, finding := range findings {
 		place := c.repairPlace(finding)
 		if place.IsPatch { // --update does not accept a kustomization file
-			place.File = filepath.Dir(place.File)
+			place.File = slashpath.Dir(place.File)
 		}
 		common = cmp.Or(common, place.File)
 		for place.File != "" && !contains(common, place.File) {
-			common = filepath.Join(common, "..")
+			common = slashpath.Join(common, "..")
 		}
 	}
 	return common
 }
 
 func contains(dir, name string) bool {
-	relative, err := filepath.Rel(source.RealPath(dir), source.RealPath(name))
+	relative, err := slashpath.Rel(source.RealPath(dir), source.RealPath(name))
 	return err != nil || filepath.IsLocal(relative) // paths on different volumes have no common directory
 }
 

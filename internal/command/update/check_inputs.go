@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -45,7 +46,7 @@ func (e *Environment) SupplyCheck(ctx context.Context, written *delivery.Update,
 		}
 		notes = append(notes, textui.Note{Text: text})
 	}
-	job := setup.FindJob(filepath.Dir(e.all.Name), run.Version)
+	job := setup.FindJob(slashpath.Dir(e.all.Name), run.Version)
 	if job.File == "" && len(e.own.Values("fail-on")) == 0 {
 		return notes, nil
 	}
@@ -78,7 +79,7 @@ func withAcceptance(text string, job setup.Job) textui.Note {
 // trafficStep says how to give the check the data that was not saved.
 func (e *Environment) trafficStep(job setup.Job, needsSavedFile bool, otherFiles []string) textui.Note {
 	text := "The pull request check lacks this traffic data, so it can fail. "
-	top := filepath.Dir(e.all.Name)
+	top := slashpath.Dir(e.all.Name)
 	var listed []string
 	for _, name := range e.own.Values(settings.TrafficKey) {
 		listed = append(listed, relativeTo(top, name))
@@ -94,7 +95,7 @@ func (e *Environment) trafficStep(job setup.Job, needsSavedFile bool, otherFiles
 		relative := relativeTo(top, name)
 		if !filepath.IsLocal(relative) {
 			relative = strings.TrimSuffix(settings.SuggestedTrafficFile(e.Name), ".json") + "-" + filepath.Base(name)
-			text += "Copy " + name + " to " + filepath.Join(top, relative) + ". "
+			text += "Copy " + name + " to " + slashpath.Join(top, relative) + ". "
 		}
 		listed = append(listed, relative)
 	}

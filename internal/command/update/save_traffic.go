@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/shared/gitignore"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
@@ -64,7 +64,7 @@ func (e *Environment) saveTraffic(ctx context.Context, data *savedtraffic.File) 
 // obstacleToSaving returns why a file must not be written, with the remedy, or "".
 func (e *Environment) obstacleToSaving(ctx context.Context, file settings.TrafficFile) string {
 	addFile := "Add a file such as " + settings.SuggestedTrafficFile(e.Name) + " to the traffic setting."
-	top := filepath.Dir(e.all.Name)
+	top := slashpath.Dir(e.all.Name)
 	inRepository := relativeTo(top, file.Name)
 	users := environmentsUsing(e.all, file.Name)
 	switch {
@@ -92,9 +92,9 @@ func isExtensible(name string) bool {
 
 // relativeTo returns the path from a directory to a file, without resolving links.
 func relativeTo(dir, name string) string {
-	from, dirErr := filepath.Abs(dir)
-	to, nameErr := filepath.Abs(name)
-	relative, err := filepath.Rel(from, to)
+	from, dirErr := slashpath.Abs(dir)
+	to, nameErr := slashpath.Abs(name)
+	relative, err := slashpath.Rel(from, to)
 	if errors.Join(dirErr, nameErr, err) != nil {
 		return name
 	}
@@ -102,8 +102,8 @@ func relativeTo(dir, name string) string {
 }
 
 func hasLink(dir, relative string) bool {
-	for name := relative; name != filepath.Dir(name); name = filepath.Dir(name) {
-		info, err := os.Lstat(filepath.Join(dir, name))
+	for name := relative; name != slashpath.Dir(name); name = slashpath.Dir(name) {
+		info, err := os.Lstat(slashpath.Join(dir, name))
 		if err == nil && info.Mode()&fs.ModeSymlink != 0 {
 			return true
 		}

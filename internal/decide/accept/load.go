@@ -8,12 +8,12 @@ import (
 	"maps"
 	"os"
 	"path"
-	"path/filepath"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/revision"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -45,7 +45,7 @@ func Load(ctx context.Context, dir, base, head string, scope Scope) ([]*File, er
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(current)) {
-		shown := filepath.Join(dir, filepath.FromSlash(name))
+		shown := slashpath.Join(dir, name)
 		if current[name] == notRegular {
 			return nil, fmt.Errorf("%s: an accepted change must be a regular file, not a link", shown)
 		}

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"unicode"
@@ -17,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -142,7 +142,7 @@ func (f *File) Write(dir string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	stem := filepath.Join(dir, slug(f.Reason))
+	stem := slashpath.Join(dir, slug(f.Reason))
 	for n, name := 2, stem+".yaml"; ; n, name = n+1, fmt.Sprintf("%s-%d.yaml", stem, n) {
 		switch _, err := os.Lstat(name); {
 		case errors.Is(err, fs.ErrNotExist):

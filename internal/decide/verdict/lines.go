@@ -2,13 +2,13 @@ package verdict
 
 import (
 	"context"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/revision"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 	"github.com/mesh-audit/mesh-audit/internal/shared/yamltext"
 )
@@ -32,7 +32,7 @@ func (o Options) locateEdits(ctx context.Context, d *result.Diff) {
 			continue
 		}
 		if files[at.File] == nil {
-			text, _ := userfile.Read(filepath.Join(top, at.File), userfile.Config)
+			text, _ := userfile.Read(slashpath.Join(top, at.File), userfile.Config)
 			files[at.File] = strings.Split(string(text), "\n")
 		}
 		lines := files[at.File]

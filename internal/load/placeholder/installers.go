@@ -1,7 +1,6 @@
 package placeholder
 
 import (
-	"path/filepath"
 	"regexp"
 	"slices"
 
@@ -23,7 +22,7 @@ func hasGatewayValues(file string, content []byte) bool {
 	hasChartKey := slices.ContainsFunc([]string{"service", "labels", "revision", "networkGateway"}, func(key string) bool {
 		return values[key] != nil
 	})
-	return labels["istio"] != nil || hasChartKey && gatewayFileName.MatchString(filepath.ToSlash(file))
+	return labels["istio"] != nil || hasChartKey && gatewayFileName.MatchString(file)
 }
 
 // comparedValues returns the part of a values file that a comparison checks, or the complete text if it is not valid YAML.

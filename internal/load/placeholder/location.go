@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // unit is a file or chart whose namespace is chosen at installation, as with "kubectl apply -n" or "helm install -n".
@@ -56,7 +57,7 @@ func unitOf(files *load.Result, o load.Object) (unit, bool) {
 func chartUnit(r *release.Release) (unit, bool) {
 	path := r.Object.Source.File
 	if filepath.Base(path) == "Chart.yaml" {
-		path = filepath.Dir(path)
+		path = slashpath.Dir(path)
 	}
 	return unit{path, true, cmp.Or(r.Namespace, metav1.NamespaceDefault)}, r.Object.Kind == "Chart"
 }

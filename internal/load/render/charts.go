@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -13,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // installation is a Helm release, whichever tool declares it.
@@ -129,7 +129,7 @@ func (s *step) install(ctx context.Context, in *installation) (docs []source.Doc
 	in.ValuesIncomplete = in.guessed
 	in.KeepsSecrets = s.keepsSecrets
 	if s.CacheDir != "" && !in.hasSecretValues && !s.usesVariables(values) {
-		in.CacheDir = filepath.Join(s.CacheDir, "releases")
+		in.CacheDir = slashpath.Join(s.CacheDir, "releases")
 	}
 	in.declared = r.Object.Source
 	rendered, err := s.renderEnabled(ctx, in, &r)

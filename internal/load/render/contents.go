@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"maps"
 	"path"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // Weights rank selections of a repository by how much of a mesh they contain. Only their order of magnitude matters.
@@ -121,8 +121,8 @@ func (p *part) add(id source.ID, d definition) {
 	p.weight += d.weight
 	file := p.path
 	if d.doc != nil && d.doc.Source.File != "" {
-		if relative, err := filepath.Rel(p.top.String(), d.doc.Source.File); err == nil {
-			file = p.top.Join(filepath.ToSlash(relative))
+		if relative, err := slashpath.Rel(p.top.String(), d.doc.Source.File); err == nil {
+			file = p.top.Join(relative)
 		}
 	}
 	if isBelowAny(file, sampleDirectories) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // ErrValuesWithoutChart is the error for values files that would have no effect.
@@ -52,7 +52,7 @@ func (c claims) include(e *entry) bool {
 	if e.named || len(c) == 0 {
 		return c[e.key]&readByController != 0
 	}
-	for key := e.key; key != path.Dir(key); key = path.Dir(key) {
+	for key := e.key; key != slashpath.Dir(key); key = slashpath.Dir(key) {
 		if c[key]&withheld != 0 || c[key]&withheldExceptApps != 0 && !slices.ContainsFunc(e.controllers, isArgo) {
 			return true
 		}

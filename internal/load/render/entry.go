@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -115,7 +114,7 @@ func (r *run) read(ctx context.Context, e *entry) ([]byte, error) {
 
 // namesGitFile reports a file that the user keeps in .git on purpose. The settings cannot name one.
 func (e *entry) namesGitFile() bool {
-	return e.named && slices.Contains(strings.Split(filepath.ToSlash(e.name), "/"), ".git")
+	return e.named && slices.Contains(strings.Split(e.name, "/"), ".git")
 }
 
 // maxScanned is the size of the largest document that is searched for controllers. Larger ones are cluster exports.

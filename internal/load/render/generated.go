@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"maps"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -60,7 +59,7 @@ func (s *Summary) FilesAddedTo(base *Summary) []string {
 	for id, definitions := range s.Definitions {
 		name := definitions[len(definitions)-1].Source.File
 		// Charts are omitted, because Git usually ignores their downloaded dependencies.
-		if base.Definitions[id] == nil && IsManifestName(name) && !strings.Contains(filepath.ToSlash(name), "templates/") {
+		if base.Definitions[id] == nil && IsManifestName(name) && !strings.Contains(name, "templates/") {
 			files[name] = true
 		}
 	}

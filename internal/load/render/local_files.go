@@ -3,11 +3,11 @@ package render
 import (
 	"context"
 	"os"
-	"path"
 	"regexp"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/gitignore"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -29,7 +29,7 @@ func FindLocalFiles(ctx context.Context, dir string) LocalFiles {
 
 // Contains reports whether a path is one of the files, or is in one of the directories.
 func (files LocalFiles) Contains(key string) bool {
-	for ; key != path.Dir(key); key = path.Dir(key) {
+	for ; key != slashpath.Dir(key); key = slashpath.Dir(key) {
 		if files[key] {
 			return true
 		}
@@ -50,7 +50,7 @@ func (r *run) isLocal(top, at source.Path, isDir bool) bool {
 var linkedGitDirectory = regexp.MustCompile(`^gitdir: .*/worktrees/[^/]+\s*$`)
 
 func isLinkedWorkTree(dir string) bool {
-	name := path.Join(dir, ".git")
+	name := slashpath.Join(dir, ".git")
 	info, err := os.Lstat(name)
 	if err != nil || !info.Mode().IsRegular() {
 		return false

@@ -1,11 +1,11 @@
 package render
 
 import (
-	"path"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // deployedIDs returns the resources that controllers deploy. Each is also listed without its namespace,
@@ -35,11 +35,11 @@ func (r *run) dropMovedOut(roots []*entry, steps []*step) ([]*entry, []*step) {
 	// A directory whose files were already read directly might be applied by hand, or by "flux bootstrap".
 	readDirectly := map[string]bool{}
 	for key, isRoot := range r.Base.entries {
-		readDirectly[path.Dir(key)] = readDirectly[path.Dir(key)] || isRoot
+		readDirectly[slashpath.Dir(key)] = readDirectly[slashpath.Dir(key)] || isRoot
 	}
 	moved := map[*entry]bool{}
 	for _, e := range roots {
-		if e.named || readDirectly[path.Dir(e.key)] || !clusterDirectory(e.path).IsZero() {
+		if e.named || readDirectly[slashpath.Dir(e.key)] || !clusterDirectory(e.path).IsZero() {
 			continue
 		}
 		docs := e.documents("apiVersion")

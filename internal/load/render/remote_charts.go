@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // UserCacheDir returns the directory for downloaded charts and rendered releases. It is empty if the user has none.
@@ -24,7 +24,7 @@ func UserCacheDir() string {
 		return dir
 	}
 	if dir, err := os.UserCacheDir(); err == nil {
-		return filepath.Join(dir, "mesh-audit")
+		return slashpath.Join(dir, "mesh-audit")
 	}
 	return ""
 }
@@ -33,7 +33,7 @@ func UserCacheDir() string {
 func NewDownloads(progress func(done, started int)) *download.Client {
 	client := &download.Client{Progress: progress}
 	if dir := UserCacheDir(); dir != "" {
-		client.CacheDir = filepath.Join(dir, "charts")
+		client.CacheDir = slashpath.Join(dir, "charts")
 	}
 	return client
 }

@@ -2,13 +2,12 @@ package render
 
 import (
 	"io/fs"
-	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 const (
@@ -30,7 +29,7 @@ type selection struct {
 }
 
 func markWithParents(set map[string]bool, key string) {
-	for ; !set[key]; key = path.Dir(key) {
+	for ; !set[key]; key = slashpath.Dir(key) {
 		set[key] = true
 	}
 }
@@ -152,10 +151,10 @@ func (s *selection) widen(p *part) source.Path {
 // withPatterns replaces names that differ in one directory with a pattern, such as apps/*/prod, if it matches nothing else.
 func (s *selection) withPatterns(names []string) []string {
 	for _, name := range slices.Clone(names) {
-		elements := strings.Split(filepath.ToSlash(name), "/")
+		elements := strings.Split(name, "/")
 		for i := 0; i < len(elements)-1 && slices.Contains(names, name); i++ {
-			pattern := path.Join(slices.Concat(elements[:i], []string{"*"}, elements[i+1:])...)
-			matches, _ := filepath.Glob(pattern) // an invalid pattern matches nothing
+			pattern := slashpath.Join(slices.Concat(elements[:i], []string{"*"}, elements[i+1:])...)
+			matches, _ := slashpath.Glob(pattern) // an invalid pattern matches nothing
 			if s.Tree != nil {
 				matches, _ = fs.Glob(s.Tree, pattern)
 			}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"path"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -90,7 +89,7 @@ func (r *run) terraformFiles() (paths map[string]source.Path, texts map[string]s
 	paths, texts = map[string]source.Path{}, map[string]string{}
 	for _, file := range r.tooling {
 		data, _ := file.Read() // an unreadable file counts as empty
-		name, text := filepath.ToSlash(file.String()), strings.ReplaceAll(string(data), "\r\n", "\n")
+		name, text := file.String(), strings.ReplaceAll(string(data), "\r\n", "\n")
 		isScript := !terraform.IsSource(name) && !variableFile.MatchString(name)
 		if isScript {
 			text = assignedVariables(text)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 var errNoFiles = errors.New("no manifest files found; " +
@@ -227,13 +227,13 @@ func hasManifests(dir source.Path) bool {
 // the path as displayed, or relative to the named directory or to the repository.
 func (r *run) excluded(top, at source.Path) bool {
 	for _, pattern := range r.Exclude {
-		candidates := []string{filepath.ToSlash(at.String()), at.From(top), at.From(at.Root())}
+		candidates := []string{at.String(), at.From(top), at.From(at.Root())}
 		switch pattern = strings.TrimSuffix(pattern, "/"); {
 		case !strings.Contains(pattern, "/"):
 			candidates = []string{at.Base()}
 		case path.IsAbs(pattern) && r.Tree == nil:
-			if abs, err := filepath.Abs(at.String()); err == nil {
-				candidates = append(candidates, filepath.ToSlash(abs))
+			if abs, err := slashpath.Abs(at.String()); err == nil {
+				candidates = append(candidates, abs)
 			}
 		}
 		pattern = strings.TrimPrefix(pattern, "./")

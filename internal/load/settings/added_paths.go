@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/input"
@@ -70,7 +69,7 @@ func (c *comparison) checkMeshConfig(ctx context.Context) error {
 		return err
 	}
 	root := source.Open(nil, top)
-	file := root.At(filepath.ToSlash(name))
+	file := root.At(name)
 	if inside := c.places.At(result.Source{File: name}).File; inside != "" {
 		file = root.Join(inside)
 	}

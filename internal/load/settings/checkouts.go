@@ -3,16 +3,16 @@ package settings
 import (
 	"cmp"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/input"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // fromCheckout uses the settings file of a side that is a separate checkout.
 func (v *Version) fromCheckout(dir string) (err error) {
 	for _, name := range []string{FileName, alternativeFileName} {
-		name = filepath.Join(dir, name)
+		name = slashpath.Join(dir, name)
 		if _, statErr := os.Stat(name); dir != "" && statErr == nil {
 			v.checkout = dir
 			v.File, err = Load(name)
@@ -31,7 +31,7 @@ func (r *Request) useWorkTree() {
 		return
 	}
 	named, namedErr := os.Stat(r.Sides.Head)
-	current, currentErr := os.Stat(filepath.Dir(find()))
+	current, currentErr := os.Stat(slashpath.Dir(find()))
 	if namedErr == nil && currentErr == nil && os.SameFile(named, current) {
 		r.Sides.Head = ""
 	}
@@ -40,7 +40,7 @@ func (r *Request) useWorkTree() {
 // useCheckouts makes the environment's paths resolve inside each side that is a checkout.
 func (c *comparison) useCheckouts(sides *input.Sides) {
 	if c.Base.checkout != "" && sides.Head == "" && len(sides.Delete) == 0 {
-		c.Head.checkout = filepath.Dir(c.Head.Name)
+		c.Head.checkout = slashpath.Dir(c.Head.Name)
 		sides.Head = c.Head.checkout
 	}
 	sides.Rendering.BaseIsCheckout = c.Base.checkout != ""

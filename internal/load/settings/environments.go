@@ -102,7 +102,7 @@ func (f File) checkPaths() error {
 			dir := source.Open(nil, f.Name).Dir().ConfinedOnlyInGit()
 			at := dir.Join(name)
 			if filepath.IsAbs(name) {
-				at = dir.At(filepath.ToSlash(name))
+				at = dir.At(name)
 			}
 			for at.IsMissing() && at != at.Dir() { // a directory that is created later can be below a link
 				at = at.Dir()

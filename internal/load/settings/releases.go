@@ -9,6 +9,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 func (f *File) setReleases(node *yaml.Node) error {
@@ -54,6 +55,7 @@ func parseRelease(node *yaml.Node, r *render.DeclaredRelease) error {
 	if r.Name == "" || r.Chart == "" {
 		return fmt.Errorf("line %d: a Helm release needs a name and a chart", node.Line)
 	}
+	r.Chart = slashpath.FromWindows(r.Chart)
 	return nil
 }
 
@@ -66,7 +68,7 @@ func parseValues(node *yaml.Node, r *render.DeclaredRelease) error {
 	for _, item := range items {
 		var values render.DeclaredValues
 		if item = cmp.Or(item.Alias, item); item.Tag == "!!str" {
-			values.File = item.Value
+			values.File = slashpath.FromWindows(item.Value)
 		} else if item.Decode(&values.Inline) != nil {
 			return fmt.Errorf("line %d: a Helm release's values must be file names or mappings", item.Line)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // setRemotes reads the key remote: a map from cluster IDs to paths, or values of the form NAME=PATH.
@@ -32,7 +33,7 @@ func (f *File) setRemotes(node *yaml.Node) error {
 	}
 	values := []string{} // an empty list in an environment replaces the top-level list
 	for i, item := range items {
-		values = append(values, cmp.Or(item.Alias, item).Value)
+		values = append(values, withSlashes("remote", cmp.Or(item.Alias, item).Value))
 		remotes, err := input.ParseRemotes(values)
 		if err != nil {
 			return fmt.Errorf("line %d: remote %w", item.Line, err)
@@ -51,7 +52,7 @@ func (f File) Remotes() []input.Remote {
 	remotes, _ := input.ParseRemotes(f.values["remote"]) // checked by setRemotes
 	for i := range remotes {
 		if path := &remotes[i].Path; !filepath.IsAbs(*path) {
-			if *path = filepath.Join(filepath.Dir(f.Name), *path); *path == load.Stdin {
+			if *path = slashpath.Join(slashpath.Dir(f.Name), *path); *path == load.Stdin {
 				*path = "./-"
 			}
 		}

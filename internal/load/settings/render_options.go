@@ -2,11 +2,11 @@ package settings
 
 import (
 	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // LoadAbove reads the nearest settings file in or above a directory, within its Git repository. Without one, it is like Load.
@@ -15,14 +15,14 @@ func LoadAbove(dir string) (File, error) {
 	nearest := ""
 	for range maxLevels {
 		for _, base := range []string{FileName, alternativeFileName} {
-			if _, err := os.Lstat(filepath.Join(dir, base)); err == nil && nearest == "" {
-				nearest = filepath.Join(dir, base)
+			if _, err := os.Lstat(slashpath.Join(dir, base)); err == nil && nearest == "" {
+				nearest = slashpath.Join(dir, base)
 			}
 		}
-		if _, err := os.Stat(filepath.Join(dir, ".git")); err == nil || dir == "." && nearest != "" {
+		if _, err := os.Stat(slashpath.Join(dir, ".git")); err == nil || dir == "." && nearest != "" {
 			return Load(nearest)
 		}
-		dir = filepath.Join(dir, "..")
+		dir = slashpath.Join(dir, "..")
 	}
 	return Load("")
 }

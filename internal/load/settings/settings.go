@@ -19,6 +19,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -54,7 +55,7 @@ func (f File) Values(key string) []string {
 	for i, value := range values {
 		isPath := key == "on" && value != "live" || key == "mesh-config" || slices.Contains(repositoryPathKeys, key)
 		if isPath && !filepath.IsAbs(value) {
-			values[i] = filepath.Join(filepath.Dir(f.Name), value)
+			values[i] = slashpath.Join(slashpath.Dir(f.Name), value)
 		}
 	}
 	return values
@@ -97,9 +98,9 @@ func find() string {
 // Outside a repository, only the current directory applies.
 func candidates() (names []string) {
 	const maxNames = 128
-	for dir := "."; len(names) < maxNames; dir = filepath.Join(dir, "..") {
-		names = append(names, filepath.Join(dir, FileName), filepath.Join(dir, alternativeFileName))
-		if _, err := os.Stat(filepath.Join(dir, ".git")); err == nil {
+	for dir := "."; len(names) < maxNames; dir = slashpath.Join(dir, "..") {
+		names = append(names, slashpath.Join(dir, FileName), slashpath.Join(dir, alternativeFileName))
+		if _, err := os.Stat(slashpath.Join(dir, ".git")); err == nil {
 			return names
 		}
 	}
@@ -152,7 +153,7 @@ func (f *File) set(key, value *yaml.Node) error {
 		if key.Value == NamespaceKey && (len(list) > 1 || !isNamespace(v.Value)) {
 			return fmt.Errorf("line %d: namespace must be one valid namespace name", v.Line)
 		}
-		f.values[key.Value] = append(f.values[key.Value], v.Value)
+		f.values[key.Value] = append(f.values[key.Value], withSlashes(key.Value, v.Value))
 	}
 	return nil
 }

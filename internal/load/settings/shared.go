@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -70,8 +71,8 @@ func (c *comparison) droppedPaths(sides *input.Sides) (gaps []result.Gap) {
 	previousFiles := c.inHead(sides.BaseInput.Filenames)
 	for _, name := range slices.Concat(previousFiles, sides.BaseInput.AllKustomizations()) {
 		includes := func(dir string) bool {
-			relative, err := filepath.Rel(dir, name)
-			isDirectChild := filepath.Dir(name) == dir && hasManifestExtension(name)
+			relative, err := slashpath.Rel(dir, name)
+			isDirectChild := slashpath.Dir(name) == dir && hasManifestExtension(name)
 			return err == nil && filepath.IsLocal(relative) && (relative == "." || sides.Recursive || isDirectChild)
 		}
 		dropped := c.Head.has(c.places, name) && !slices.ContainsFunc(current, includes)
@@ -94,14 +95,14 @@ func (c *comparison) unreadSubdirectory(dir string, paths []string) (found strin
 		return ""
 	}
 	top := source.Open(c.Head.tree, c.places.At(result.Source{File: dir}).File)
-	isListed := func(at source.Path) bool { return slices.Contains(paths, filepath.Join(dir, at.From(top))) }
+	isListed := func(at source.Path) bool { return slices.Contains(paths, slashpath.Join(dir, at.From(top))) }
 	isBuilt := func(at source.Path) bool { return isListed(at) && (helm.IsChart(at) || !kustomize.File(at).IsZero()) }
 	if !top.IsDir() || isBuilt(top) {
 		return ""
 	}
 	_ = top.Walk(func(at source.Path, isDir bool) bool { // reading the manifests reports errors
 		if !isDir && !isListed(at) && !isListed(at.Dir()) && hasManifestExtension(at.Base()) {
-			found = filepath.Join(dir, at.Dir().From(top))
+			found = slashpath.Join(dir, at.Dir().From(top))
 		}
 		return found == "" && !strings.HasPrefix(at.Base(), ".") && !isBuilt(at)
 	})
@@ -121,7 +122,7 @@ func (c *comparison) inHead(names []string) (paths []string) {
 		}
 		matches, _ := fs.Glob(c.Head.tree, c.places.At(result.Source{File: name}).File) // reading the manifests reports an invalid pattern
 		for _, match := range matches {
-			relative, _ := filepath.Rel(c.repo.Prefix, match) // both start at the repository's root
+			relative, _ := slashpath.Rel(c.repo.Prefix, match) // both start at the repository's root
 			paths = append(paths, relative)
 		}
 	}

@@ -6,9 +6,10 @@ import (
 	"os"
 	"os/exec"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // Filter returns the ignored files among names, which are relative to dir. Outside a repository, there are none.
@@ -24,7 +25,7 @@ func Filter(ctx context.Context, dir string, names []string) []string {
 		ignored[path.Clean(name)] = true
 	}
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-		for at := filepath.ToSlash(name); at != path.Dir(at); at = path.Dir(at) {
+		for at := name; at != path.Dir(at); at = path.Dir(at) {
 			if ignored[at] {
 				return false
 			}
@@ -65,7 +66,7 @@ func NotCheckedOut(ctx context.Context, dir string) (names []string) {
 		if !isSkipped {
 			continue
 		}
-		_, err := os.Lstat(filepath.Join(dir, name))
+		_, err := os.Lstat(slashpath.Join(dir, name))
 		if err != nil {
 			names = append(names, name)
 		}

@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path"
-	"path/filepath"
 	"strings"
 	"sync"
 
@@ -16,6 +15,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/internal/shared/gitcache"
 	"github.com/mesh-audit/mesh-audit/internal/shared/gitenv"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -76,7 +76,7 @@ func (w *WorkTree) Ignores(name string) bool {
 }
 
 func (w *WorkTree) ignoresBelow(parent, name string) bool {
-	dir := filepath.Join(w.dir, parent)
+	dir := slashpath.Join(w.dir, parent)
 	if info, err := os.Lstat(dir); err != nil || !info.IsDir() {
 		return false
 	}

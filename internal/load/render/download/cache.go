@@ -11,12 +11,12 @@ import (
 	"io"
 	"net/url"
 	"os"
-	"path/filepath"
 	"strings"
 
 	"sigs.k8s.io/yaml"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -39,7 +39,7 @@ func (c *Client) cacheFile(ref Reference) string {
 	if ref.Digest != "" {
 		name = ref.Name + "@" + strings.ReplaceAll(ref.Digest, ":", "-")
 	}
-	return filepath.Join(c.CacheDir, source.Digest(ref.Repository)[:16], url.PathEscape(name)+".tgz")
+	return slashpath.Join(c.CacheDir, source.Digest(ref.Repository)[:16], url.PathEscape(name)+".tgz")
 }
 
 // cached returns an intact archive for an exact version or a digest.
@@ -74,7 +74,7 @@ func (c *Client) store(ref Reference, data []byte) (Archive, error) {
 	file := c.cacheFile(ref)
 	text, err := json.Marshal(receipt{checksum(data), version})
 	if err == nil {
-		err = os.MkdirAll(filepath.Dir(file), 0o700)
+		err = os.MkdirAll(slashpath.Dir(file), 0o700)
 	}
 	if err == nil {
 		err = errors.Join(userfile.WriteBytes(file+receiptSuffix, text, 0o600), userfile.WriteBytes(file, data, 0o600))

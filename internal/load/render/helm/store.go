@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/download"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -154,7 +154,7 @@ func (s *Store) export(ref Reference, archive download.Archive) error {
 	if len(s.Dirs) == 0 || !chartName.MatchString(ref.Name) || archiveVersion(name, ref.Name) == nil {
 		return nil
 	}
-	name = filepath.Join(s.Dirs[0], name)
+	name = slashpath.Join(s.Dirs[0], name)
 	existing := FindIn(source.Open(nil, s.Dirs[0]).ConfinedOnlyInGit(), Reference{Name: ref.Name, Version: archive.Version})
 	if !existing.IsZero() && !isDamaged(existing) {
 		return nil

@@ -18,6 +18,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/download"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // Build describes one build.
@@ -170,7 +171,7 @@ func (p *plan) explain(built response) error {
 	}
 	failure := nesting.ReplaceAllString(strings.Join(strings.Fields(built.Failure), " "), "$1")
 	failure = quotedResource.ReplaceAllString(failure, "(content omitted)")
-	err := errors.New(strings.ReplaceAll(failure, p.build.Dir.Root().Key()+"/", ""))
+	err := errors.New(strings.ReplaceAll(slashpath.From(failure), p.build.Dir.Root().Key()+"/", ""))
 	if built.LookupFailed {
 		return lookupError{err}
 	}

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"net/http"
 	"os"
-	"path"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 var (
@@ -112,7 +112,7 @@ func run(r *request, clones string) (out response, err error) {
 	}
 	files := &requestFiles{FileSystem: filesys.MakeEmptyDirInMemory(), files: r.Files, dirs: map[string]bool{}, clones: clones}
 	for name := range r.Files {
-		for dir := path.Dir(name); !files.dirs[dir]; dir = path.Dir(dir) {
+		for dir := slashpath.Dir(name); !files.dirs[dir]; dir = slashpath.Dir(dir) {
 			files.dirs[dir] = true
 		}
 	}
@@ -135,7 +135,7 @@ func run(r *request, clones string) (out response, err error) {
 		id := source.ID{Group: resource.GetGvk().Group, Kind: resource.GetKind(), Namespace: resource.GetNamespace(), Name: resource.GetName()}
 		next := builtResource{ID: id, Text: string(text)}
 		if origin != nil && origin.Repo == "" {
-			next.Origin = filepath.ToSlash(cmp.Or(origin.Path, origin.ConfiguredIn))
+			next.Origin = slashpath.From(cmp.Or(origin.Path, origin.ConfiguredIn))
 		}
 		out.Resources = append(out.Resources, next)
 	}
@@ -175,7 +175,7 @@ func (f *requestFiles) ReadFile(name string) ([]byte, error) {
 	if f.isClone(name) {
 		return os.ReadFile(name)
 	}
-	key := path.Clean(filepath.ToSlash(name))
+	key := slashpath.Clean(name)
 	if data, ok := f.files[key]; ok {
 		return data, nil
 	}
@@ -187,7 +187,7 @@ func (f *requestFiles) CleanedAbs(name string) (filesys.ConfirmedDir, string, er
 	if f.isClone(name) {
 		return filesys.MakeFsOnDisk().CleanedAbs(name)
 	}
-	if name = filepath.Clean(name); f.dirs[filepath.ToSlash(name)] {
+	if name = filepath.Clean(name); f.dirs[slashpath.From(name)] {
 		return filesys.ConfirmedDir(name), "", nil
 	}
 	_, err := f.ReadFile(name)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -66,9 +67,9 @@ func (i *Ignored) AllowBelow(name string) {
 // withoutFollowing makes a name absolute. It follows no link that a change could have put in the place of the name.
 func withoutFollowing(name string) string {
 	if filepath.IsAbs(name) {
-		return path.Join(realPath(filepath.Dir(name)), filepath.Base(name))
+		return slashpath.Join(realPath(slashpath.Dir(name)), filepath.Base(name))
 	}
-	return path.Join(realPath("."), filepath.ToSlash(name))
+	return slashpath.Join(realPath("."), name)
 }
 
 func (i *Ignored) fromRoot(name string) string { return strings.TrimPrefix(name[len(i.root):], "/") }
@@ -87,7 +88,7 @@ func (i *Ignored) InEveryRevision(file Path) Path {
 		return file
 	}
 	workTree := &repository{root: i.root, git: true, anchor: i.root, anchorName: ".", ignored: i}
-	onDisk := Path{workTree, path.Join(i.root, file.From(file.Root()))}
+	onDisk := Path{workTree, slashpath.Join(i.root, file.From(file.Root()))}
 	if i.isIgnored(onDisk.abs) && i.isAllowed(onDisk.Resolved().abs) && onDisk.IsFile() {
 		return onDisk
 	}
@@ -108,12 +109,12 @@ func (i *Ignored) withholds(name string) bool {
 // isInDownloadedChart reports a chart archive, or a file of an unpacked chart that is ignored, in a directory for charts.
 func (i *Ignored) isInDownloadedChart(name string) bool {
 	hasCharts := func(dir string) bool { return path.Base(dir) == "charts" || slices.Contains(i.chartDirs, dir) }
-	if path.Ext(name) == ".tgz" && hasCharts(path.Dir(name)) {
+	if path.Ext(name) == ".tgz" && hasCharts(slashpath.Dir(name)) {
 		return true
 	}
-	for dir := path.Dir(name); dir != i.root; dir = path.Dir(dir) {
+	for dir := slashpath.Dir(name); dir != i.root; dir = slashpath.Dir(dir) {
 		// Kustomize unpacks a chart to NAME-VERSION/NAME.
-		if metadata := path.Join(dir, "Chart.yaml"); (hasCharts(path.Dir(dir)) || hasCharts(path.Dir(path.Dir(dir)))) && i.isIgnored(metadata) {
+		if metadata := slashpath.Join(dir, "Chart.yaml"); (hasCharts(slashpath.Dir(dir)) || hasCharts(slashpath.Dir(slashpath.Dir(dir)))) && i.isIgnored(metadata) {
 			if _, err := os.Lstat(metadata); err == nil {
 				return true
 			}

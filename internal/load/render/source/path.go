@@ -4,15 +4,18 @@
 package source
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
 
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -45,34 +48,48 @@ type repository struct {
 // enclosing Git work tree. Without one, it is the current directory if that contains the path, or else the named directory.
 func Open(tree fs.FS, name string) Path {
 	if tree != nil {
-		return Path{&repository{tree: tree, root: treeRoot, git: true, anchor: treeRoot, anchorName: "."}, path.Join(treeRoot, name)}
+		return Path{&repository{tree: tree, root: treeRoot, git: true, anchor: treeRoot, anchorName: "."}, slashpath.Join(treeRoot, name)}
 	}
 	dir, file := name, ""
 	if info, err := os.Stat(name); err != nil || !info.IsDir() {
-		dir, file = filepath.Dir(name), filepath.Base(name)
+		dir, file = slashpath.Dir(name), filepath.Base(name)
 	}
 	anchor := realPath(dir)
 	repo := &repository{root: anchor, anchor: anchor, anchorName: dir}
 	if current := realPath("."); Contains(current, anchor) && current != "/" {
 		repo.root = current
 	}
-	for at := anchor; !repo.git && at != path.Dir(at); at = path.Dir(at) {
-		if _, err := os.Lstat(path.Join(at, ".git")); err == nil {
+	for at := anchor; !repo.git && at != "/"; at = slashpath.Dir(at) {
+		if _, err := os.Lstat(slashpath.Join(at, ".git")); err == nil {
 			repo.root, repo.git = at, true
 		}
+		if at == slashpath.Dir(at) { // the root of a Windows drive, which can be a checkout
+			break
+		}
 	}
-	return Path{repo, path.Join(anchor, file)}
+	return Path{repo, slashpath.Join(anchor, file)}
 }
 
 // realPath makes a name absolute and resolves its links as far as possible. Reading the path reports any error.
 func realPath(name string) string {
-	if current, err := os.Getwd(); err == nil && !filepath.IsAbs(name) {
-		name = current + string(filepath.Separator) + name // not cleaned, because ".." applies after links
-	}
-	if resolved, err := filepath.EvalSymlinks(name); err == nil {
+	name = absolute(name)
+	if resolved, err := slashpath.EvalSymlinks(name); err == nil {
 		name = resolved
 	}
-	return path.Clean(filepath.ToSlash(name))
+	return slashpath.Clean(name)
+}
+
+// absolute keeps "..", which applies after links. Only Windows resolves it first, and has names such as /a and C:a.
+func absolute(name string) string {
+	if runtime.GOOS == "windows" {
+		full, _ := slashpath.Abs(name) // reading the path reports any error
+		return cmp.Or(full, name)
+	}
+	current, err := os.Getwd()
+	if err != nil || filepath.IsAbs(name) {
+		return name
+	}
+	return current + "/" + name
 }
 
 func exists(name string) bool {
@@ -151,16 +168,16 @@ func (p Path) Confined() bool { return !p.repo.unconfined }
 func (p Path) Key() string { return p.abs }
 
 // At returns the path of the same repository that has the given Key.
-func (p Path) At(key string) Path { return Path{p.repo, path.Clean(key)} }
+func (p Path) At(key string) Path { return Path{p.repo, slashpath.Clean(key)} }
 
 // Root returns the root of the repository.
 func (p Path) Root() Path { return p.At(p.repo.root) }
 
 // Join appends a slash-separated name.
-func (p Path) Join(name string) Path { return Path{p.repo, path.Join(p.abs, name)} }
+func (p Path) Join(name string) Path { return Path{p.repo, slashpath.Join(p.abs, name)} }
 
 // Dir returns the parent directory.
-func (p Path) Dir() Path { return Path{p.repo, path.Dir(p.abs)} }
+func (p Path) Dir() Path { return Path{p.repo, slashpath.Dir(p.abs)} }
 
 // Base returns the last element.
 func (p Path) Base() string { return path.Base(p.abs) }
@@ -170,11 +187,11 @@ func (p Path) Contains(other Path) bool { return Contains(p.abs, other.abs) }
 
 // From returns the path relative to dir, with slashes.
 func (p Path) From(dir Path) string {
-	relative, err := filepath.Rel(dir.abs, p.abs)
+	relative, err := slashpath.Rel(dir.abs, p.abs)
 	if err != nil {
 		return p.abs
 	}
-	return filepath.ToSlash(relative)
+	return relative
 }
 
 // String returns the name to show to the user.
@@ -183,7 +200,7 @@ func (p Path) String() string {
 	if p.repo.tree != nil {
 		return relative
 	}
-	return filepath.Join(p.repo.anchorName, relative)
+	return slashpath.Join(p.repo.anchorName, relative)
 }
 
 // Resolved follows symbolic links on disk.

@@ -7,6 +7,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // ErrGitDirectory is the error for a path that leads to Git's own files. Their configuration can contain a token.
@@ -32,19 +34,19 @@ func (p privateFiles) check(name string) error {
 
 // standIn returns the text that replaces a file's content, or nil if the file itself can be read.
 func (p privateFiles) standIn(name string) ([]byte, error) {
-	if p.anyBelowRoot(path.Dir(name), hasGitLayout) {
+	if p.anyBelowRoot(slashpath.Dir(name), hasGitLayout) {
 		return nil, ErrGitDirectory
 	}
 	return p.ignored.standIn(name), p.check(name)
 }
 
 func (p privateFiles) filter(dir string, entries []fs.DirEntry) []fs.DirEntry {
-	return slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return !e.IsDir() && p.ignored.hides(path.Join(dir, e.Name())) })
+	return slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return !e.IsDir() && p.ignored.hides(slashpath.Join(dir, e.Name())) })
 }
 
 // anyBelowRoot tests a path and its parents. It stops at the root, because a worktree can be inside a Git directory.
 func (p privateFiles) anyBelowRoot(name string, test func(string) bool) bool {
-	for at := name; !Contains(at, p.root) && at != path.Dir(at); at = path.Dir(at) {
+	for at := name; !Contains(at, p.root) && at != slashpath.Dir(at); at = slashpath.Dir(at) {
 		if test(at) {
 			return true
 		}
@@ -55,7 +57,7 @@ func (p privateFiles) anyBelowRoot(name string, test func(string) bool) bool {
 // hasGitLayout recognizes a Git directory with another name than .git, such as a bare clone (gitrepository-layout(5)).
 func hasGitLayout(dir string) bool {
 	has := func(name string) bool {
-		_, err := os.Lstat(path.Join(dir, name))
+		_, err := os.Lstat(slashpath.Join(dir, name))
 		return err == nil
 	}
 	return has("HEAD") && has("objects") && has("refs")
@@ -71,7 +73,7 @@ type checkout struct {
 	private privateFiles
 }
 
-func (c *checkout) resolve(name string) string { return realPath(path.Join(c.private.root, name)) }
+func (c *checkout) resolve(name string) string { return realPath(slashpath.Join(c.private.root, name)) }
 
 func (c *checkout) Open(name string) (fs.File, error) {
 	standIn, err := c.private.standIn(c.resolve(name))

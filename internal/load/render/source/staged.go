@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // Staged has edits of the files on disk that are not written yet. A nil value has none.
@@ -19,9 +21,9 @@ type Staged struct {
 func NewStaged(files map[string][]byte) *Staged {
 	s := &Staged{files: files, children: map[string][]string{}}
 	for name := range files {
-		for ; name != path.Dir(name); name = path.Dir(name) {
-			isKnown := s.children[path.Dir(name)] != nil
-			s.children[path.Dir(name)] = append(s.children[path.Dir(name)], path.Base(name))
+		for ; name != slashpath.Dir(name); name = slashpath.Dir(name) {
+			isKnown := s.children[slashpath.Dir(name)] != nil
+			s.children[slashpath.Dir(name)] = append(s.children[slashpath.Dir(name)], path.Base(name))
 			if isKnown {
 				break
 			}
@@ -33,10 +35,10 @@ func NewStaged(files map[string][]byte) *Staged {
 // RealPath returns the absolute path of a file on disk, with slashes and without links. The file and its directory need not exist.
 func RealPath(name string) string {
 	resolved := realPath(name)
-	if resolved == path.Dir(resolved) || exists(resolved) {
+	if resolved == slashpath.Dir(resolved) || exists(resolved) {
 		return resolved
 	}
-	return path.Join(RealPath(path.Dir(resolved)), path.Base(resolved))
+	return slashpath.Join(RealPath(slashpath.Dir(resolved)), path.Base(resolved))
 }
 
 // With returns the same path in a view of the disk that has the staged edits.
@@ -84,7 +86,7 @@ func (s *Staged) list(dir string, entries []fs.DirEntry, err error) ([]fs.DirEnt
 		byName[entry.Name()] = entry
 	}
 	for _, name := range s.children[dir] {
-		switch info, err := s.stat(path.Join(dir, name)); {
+		switch info, err := s.stat(slashpath.Join(dir, name)); {
 		case err != nil:
 			delete(byName, name)
 		case info != nil:
@@ -100,15 +102,15 @@ func (s *Staged) list(dir string, entries []fs.DirEntry, err error) ([]fs.DirEnt
 
 // Glob is filepath.Glob with the edits. It finds a new file only in a directory that exists.
 func (s *Staged) Glob(pattern string) ([]string, error) {
-	matches, err := filepath.Glob(pattern)
+	matches, err := slashpath.Glob(pattern)
 	if s == nil || err != nil {
 		return matches, err
 	}
-	dirs, _ := filepath.Glob(filepath.Dir(pattern)) // the pattern is valid
+	dirs, _ := slashpath.Glob(slashpath.Dir(pattern)) // the pattern is valid
 	for _, dir := range dirs {
 		for _, name := range s.children[RealPath(dir)] {
 			if isMatch, _ := filepath.Match(filepath.Base(pattern), name); isMatch {
-				matches = append(matches, filepath.Join(dir, name))
+				matches = append(matches, slashpath.Join(dir, name))
 			}
 		}
 	}
