@@ -2,7 +2,6 @@ package input
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -18,6 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
 // liveName stands for the live cluster where a path may stand.
@@ -145,7 +145,7 @@ func (c *comparison) readRestFromBase(ctx context.Context) (*reading, error) {
 
 func exists(name string) bool {
 	_, err := os.Stat(name)
-	return !errors.Is(err, fs.ErrNotExist) || name == load.Stdin
+	return !userfile.IsMissing(err) || name == load.Stdin
 }
 
 func (c *comparison) readPath(ctx context.Context, name string) (*reading, error) {

@@ -133,7 +133,7 @@ func (r *run) addName(name string) error {
 // glob expands a pattern, unless a file has exactly that name.
 func (r *run) glob(name string) (matches []string, isPattern bool, err error) {
 	switch {
-	case name == Stdin || !source.Open(r.Tree, name).With(r.Staged).IsMissing():
+	case name == Stdin || source.Open(r.Tree, name).With(r.Staged).IsLiteral():
 		return []string{name}, false, nil
 	case r.Tree != nil:
 		matches, err = fs.Glob(r.Tree, name)

@@ -2,7 +2,6 @@ package source
 
 import (
 	"bytes"
-	"errors"
 	"io/fs"
 	"slices"
 	"sync/atomic"
@@ -31,7 +30,7 @@ func readPaired[T any](p *PairedTree, name string, read func(fs.FS, string) (T, 
 		return value, err
 	}
 	other, otherErr := read(p.other, name)
-	same := err == nil && otherErr == nil && equal(value, other) || errors.Is(err, fs.ErrNotExist) && errors.Is(otherErr, fs.ErrNotExist)
+	same := err == nil && otherErr == nil && equal(value, other) || userfile.IsMissing(err) && userfile.IsMissing(otherErr)
 	if !same || slices.ContainsFunc(p.submodules, func(dir string) bool { return Contains(dir, name) }) {
 		p.differs.Store(true)
 	}

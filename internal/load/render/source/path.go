@@ -225,7 +225,8 @@ func access[T any](p Path, operation func(name string) (T, error)) (out T, err e
 			out, err = operation(p.abs)
 		}
 	}
-	if errors.Is(err, syscall.ENOENT) { // the disk and a revision word this differently, and a comparison lists each distinct message
+	// Each system and a revision word this differently, and a comparison lists each distinct message.
+	if _, isSystemError := errors.AsType[syscall.Errno](err); isSystemError && userfile.IsMissing(err) {
 		err = fs.ErrNotExist
 	}
 	if err != nil {
