@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/cli-runtime/pkg/genericclioptions"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
+	"k8s.io/cli-runtime/pkg/printers"
 
 	"github.com/mesh-audit/mesh-audit/internal/command/header"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
@@ -119,12 +120,23 @@ func columns(out io.Writer) int {
 	if n, err := strconv.Atoi(os.Getenv("COLUMNS")); err == nil && n > 0 {
 		return max(n, minColumns)
 	}
-	if file, ok := out.(*os.File); ok {
-		if n, _, err := term.GetSize(int(file.Fd())); err == nil {
-			return max(n, minColumns)
-		}
+	if terminal(out) {
+		return max(terminalWidth(out), minColumns)
 	}
 	return pipedColumns
+}
+
+// terminalWidth returns 0 if the width is unknown.
+func terminalWidth(out io.Writer) int {
+	file, isFile := out.(*os.File)
+	if !isFile {
+		return 0
+	}
+	width, _, err := term.GetSize(int(file.Fd()))
+	if err != nil {
+		return 0
+	}
+	return width
 }
 
 // colored tells whether tables may have colour.
@@ -135,7 +147,7 @@ func (g *global) colored() bool {
 	case "never":
 		return false
 	}
-	return terminal(g.streams.Out) && os.Getenv("NO_COLOR") == ""
+	return printers.AllowsColorOutput(g.streams.Out)
 }
 
 func terminal(w io.Writer) bool {

@@ -1,10 +1,12 @@
 package plugin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"sync"
 	"time"
 
@@ -12,10 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
-const (
-	progressInterval = 200 * time.Millisecond
-	eraseLine        = "\r\x1b[K"
-)
+const progressInterval = 200 * time.Millisecond
 
 // progress shows the current stage of long work on one line of a terminal. The line includes the elapsed time,
 // so it also changes during a stage that has nothing to count. It is safe for concurrent use.
@@ -87,10 +86,16 @@ func (p *progress) draw(ctx context.Context) {
 		p.mu.Lock()
 		line := fmt.Sprintf("[%.0fs] %s", time.Since(start).Seconds(), report.Clean(p.text))
 		p.mu.Unlock()
-		fmt.Fprintf(p.out, "%s%.*s", eraseLine, columns(p.out)-1, line) // a wrapped line could not be erased
-		erase = eraseLine
+		erase = eraseLine(p.out)
+		fmt.Fprintf(p.out, "%s%.*s", erase, lineWidth(p.out), line)
 	}
 }
+
+// eraseLine overwrites the line with spaces, because not every terminal interprets escape sequences.
+func eraseLine(out io.Writer) string { return "\r" + strings.Repeat(" ", lineWidth(out)) + "\r" }
+
+// lineWidth is the length of the longest line that does not wrap. A wrapped line could not be erased.
+func lineWidth(out io.Writer) int { return cmp.Or(terminalWidth(out), minColumns) - 1 }
 
 // done removes the line.
 func (p *progress) done() {
@@ -115,6 +120,6 @@ func isRegularFile(w io.Writer) bool {
 // clearLine removes what is on a terminal's last line.
 func clearLine(w io.Writer) {
 	if terminal(w) {
-		fmt.Fprint(w, eraseLine)
+		fmt.Fprint(w, eraseLine(w))
 	}
 }

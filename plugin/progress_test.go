@@ -23,7 +23,7 @@ func TestProgressKeepsMoving(t *testing.T) {
 		interrupt()
 		time.Sleep(time.Minute)
 		bar.done()
-		got := slices.Compact(strings.Split(out.String(), eraseLine))
+		got := slices.Compact(strings.Split(out.String(), "\r"+strings.Repeat(" ", 79)+"\r"))
 		if want := []string{"", "[0s] tracing 1", "[1s] tracing 1", "[2s] tracing 1", "[2s] linting", ""}; !slices.Equal(got, want) {
 			t.Errorf("got lines %q, want %q", got, want)
 		}
