@@ -17,6 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/gitcase"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -52,6 +53,16 @@ type repository struct {
 	*revision.Repo
 	top    string // directory of the work tree; empty: bare
 	opened []io.Closer
+	names  *gitcase.Names
+}
+
+// spellingIn returns the name that a path from the root has in a tree. The user might have typed the disk's spelling instead of Git's.
+func (r *repository) spellingIn(tree fs.FS, name string) string {
+	tracked := r.names.FromDisk(name)
+	if tracked == name || !source.Open(tree, name).IsMissing() {
+		return name
+	}
+	return tracked
 }
 
 func (c *comparison) close() {
@@ -70,7 +81,8 @@ func (c *comparison) read(ctx context.Context, value, what string) (*reading, er
 	if isCheckout || c.Rendering.Generator.Command != "" && len(c.inputNames()) == 1 && isDirectory(value) {
 		return c.readCheckout(ctx, value, what == "--base")
 	}
-	if value != "" && !strings.HasPrefix(value, "git:") && exists(value) && !c.isBareRef(ctx, value) {
+	isPath := namesPath(value) || !c.Files() && exists(value)
+	if value != "" && !strings.HasPrefix(value, "git:") && isPath && !c.isBareRef(ctx, value) {
 		return c.readPath(ctx, value)
 	}
 	if value == "" && c.Demo != "" {
@@ -146,6 +158,17 @@ func (c *comparison) readRestFromBase(ctx context.Context) (*reading, error) {
 func exists(name string) bool {
 	_, err := os.Stat(name)
 	return !userfile.IsMissing(err) || name == load.Stdin
+}
+
+// namesPath is exists for a value that can also be a Git revision. On a disk that ignores case, HEAD must not match the directory head.
+func namesPath(value string) bool {
+	if !exists(value) {
+		return false
+	}
+	entries, _ := os.ReadDir(".") // without a listing, the disk's answer stands
+	isExact := func(entry fs.DirEntry) bool { return entry.Name() == value }
+	isSimilar := func(entry fs.DirEntry) bool { return strings.EqualFold(entry.Name(), value) }
+	return slices.ContainsFunc(entries, isExact) || !slices.ContainsFunc(entries, isSimilar)
 }
 
 func (c *comparison) readPath(ctx context.Context, name string) (*reading, error) {
@@ -235,6 +258,7 @@ func (c *comparison) readTree(ctx context.Context, r *reading) (*reading, error)
 	typed := map[string]string{}
 	translate := func(name string) (string, error) {
 		inside, err := c.inRepository(name)
+		inside = c.repo.spellingIn(r.tree, inside)
 		typed[inside] = name
 		return inside, err
 	}
@@ -257,6 +281,9 @@ func (c *comparison) readTree(ctx context.Context, r *reading) (*reading, error)
 	var err error
 	if from.Rendering, err = c.renderingInTree(&own.Rendering); err != nil {
 		return nil, err
+	}
+	for i, name := range from.Rendering.Values {
+		from.Rendering.Values[i] = c.repo.spellingIn(r.tree, name)
 	}
 	from.Rendering.Generator.Revision = r.revision
 	from.Rendering.MayBeBroken = isBase
@@ -288,6 +315,7 @@ func (c *comparison) open(ctx context.Context) error {
 	}
 	c.repo = &repository{Repo: repo}
 	c.repo.top, _ = repo.Top(ctx) // none in a bare repository
+	c.repo.names = gitcase.Open(ctx, c.repo.top)
 	return nil
 }
 
@@ -341,21 +369,29 @@ func (c *comparison) readWorkTree(ctx context.Context) (*reading, error) {
 		if c.repo.top == "" {
 			return nil, misuse("this Git repository is bare and has no working tree. Specify --head REVISION")
 		}
-		files, root, err := c.repo.WorkTree(ctx)
+		tree, err := c.openWorkTree(ctx)
 		if err != nil {
 			return nil, err
 		}
-		c.repo.opened = append(c.repo.opened, root)
 		submodules, err := c.repo.Submodules(ctx)
 		if err != nil {
 			return nil, err
 		}
 		c.untracked = slices.DeleteFunc(slices.Clone(c.baseRead.missing), func(name string) bool { return !c.repo.Ignores(ctx, name) })
-		tree := source.Checkout(files, c.repo.top, c.Rendering.Ignored)
 		return c.readTree(ctx, &reading{label: "work tree", tree: tree, submodules: submodules})
 	}
 	files, err := c.readChange(ctx)
 	return &reading{label: c.changeLabel(), files: files}, err
+}
+
+// openWorkTree returns the checked-out files without those that a comparison withholds.
+func (c *comparison) openWorkTree(ctx context.Context) (fs.FS, error) {
+	files, root, err := c.repo.WorkTree(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c.repo.opened = append(c.repo.opened, root)
+	return source.Checkout(files, c.repo.top, c.Rendering.Ignored), nil
 }
 
 // mesh makes a side of what was read.

@@ -81,7 +81,7 @@ func (s *Sides) Check() error {
 // As in git diff, a base of A...B implies the head B. A...HEAD compares with the working tree.
 func (s *Sides) Revisions() (base, head string) {
 	revisionOf := func(value string) string {
-		if rev, explicit := strings.CutPrefix(value, "git:"); s.Files() && (explicit || value != liveName && !exists(value)) {
+		if rev, explicit := strings.CutPrefix(value, "git:"); s.Files() && (explicit || value != liveName && !namesPath(value)) {
 			return rev
 		}
 		return ""

@@ -22,8 +22,7 @@ func (c *comparison) pairedWithHead(ctx context.Context, base *reading) fs.FS {
 			return source.Pair(base.tree, head.tree, base.submodules)
 		}
 	} else if c.Head == "" && c.repo.top != "" {
-		if head, root, err := c.repo.WorkTree(ctx); err == nil {
-			c.repo.opened = append(c.repo.opened, root)
+		if head, err := c.openWorkTree(ctx); err == nil {
 			return source.Pair(base.tree, head, base.submodules)
 		}
 	}

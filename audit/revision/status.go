@@ -53,11 +53,9 @@ func (r *Repo) Submodules(ctx context.Context) (names []string, err error) {
 
 // submodulesIn reads the output of "git ls-files -z -t --stage".
 func submodulesIn(index string) (names []string) {
-	for line := range strings.SplitSeq(index, "\x00") {
-		head, name, _ := strings.Cut(line, "\t")
-		_, modeAndObject, _ := strings.Cut(head, " ")
-		if strings.HasPrefix(modeAndObject, submoduleMode) {
-			names = append(names, name)
+	for e := range indexEntries(index) {
+		if e.mode == submoduleMode {
+			names = append(names, e.name)
 		}
 	}
 	return names

@@ -9,6 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -21,7 +22,10 @@ import (
 // maxLinks bounds a chain of symbolic links.
 const maxLinks = 40
 
-const submoduleMode = "160000"
+const (
+	linkMode      = "120000"
+	submoduleMode = "160000"
+)
 
 var errMissingBlob = errors.New(`the file's contents are not in this clone. In a partial clone, run "git fetch --refetch --no-filter"`)
 
@@ -55,7 +59,7 @@ type entry struct {
 func (t *Tree) add(name, mode, object string) {
 	e := &entry{name: path.Base(name), object: object, tree: t}
 	switch mode {
-	case "120000":
+	case linkMode:
 		e.kind = fs.ModeSymlink
 	case submoduleMode:
 		e.kind = fs.ModeDir | fs.ModeIrregular
@@ -97,11 +101,10 @@ func (t *Tree) find(op, name string) (*entry, error) {
 			if err != nil {
 				return fail(err)
 			}
-			next := path.Join(path.Dir(where), string(target), rest)
-			if path.IsAbs(string(target)) || !fs.ValidPath(next) {
-				return fail(fmt.Errorf("%s is a symbolic link out of the repository, to %s", where, target))
+			at, err = followLink(where, string(target), rest)
+			if err != nil {
+				return fail(err)
 			}
-			at = next
 		case rest != "":
 			return fail(fs.ErrNotExist)
 		default:
@@ -109,6 +112,15 @@ func (t *Tree) find(op, name string) (*entry, error) {
 		}
 	}
 	return fail(errors.New("too many symbolic links"))
+}
+
+// followLink returns the path that continues with rest at the target of a link.
+func followLink(link, target, rest string) (string, error) {
+	next := path.Join(path.Dir(link), target, rest)
+	if path.IsAbs(target) || filepath.IsAbs(target) || !fs.ValidPath(next) {
+		return "", fmt.Errorf("%s is a symbolic link out of the repository, to %s", link, target)
+	}
+	return next, nil
 }
 
 // deepest is the last entry on the way to a path that is there, and the rest of the way.
@@ -127,20 +139,7 @@ func (t *Tree) deepest(name string) (e *entry, rest string) {
 }
 
 // Open opens a file or a directory.
-func (t *Tree) Open(name string) (fs.File, error) {
-	e, err := t.find("open", name)
-	if err != nil {
-		return nil, err
-	}
-	if e.kind.IsDir() {
-		return &directory{entry: e}, nil
-	}
-	data, err := t.ReadFile(name)
-	if err != nil {
-		return nil, err
-	}
-	return &file{Reader: strings.NewReader(string(data)), entry: e}, nil
-}
+func (t *Tree) Open(name string) (fs.File, error) { return open(t, name) }
 
 // ReadFile reads a file's text.
 func (t *Tree) ReadFile(name string) ([]byte, error) {
@@ -196,35 +195,6 @@ func (i info) Mode() fs.FileMode  { return i.e.kind &^ fs.ModeIrregular }
 func (i info) ModTime() time.Time { return time.Time{} }
 func (i info) IsDir() bool        { return i.e.kind.IsDir() }
 func (i info) Sys() any           { return nil }
-
-type file struct {
-	*strings.Reader
-	entry *entry
-}
-
-func (f *file) Stat() (fs.FileInfo, error) { return info{f.entry}, nil }
-func (f *file) Close() error               { return nil }
-
-type directory struct {
-	entry *entry
-	read  int
-}
-
-func (d *directory) Stat() (fs.FileInfo, error) { return info{d.entry}, nil }
-func (d *directory) Close() error               { return nil }
-func (d *directory) Read([]byte) (int, error)   { return 0, errors.New("is a directory") }
-
-func (d *directory) ReadDir(n int) ([]fs.DirEntry, error) {
-	rest := d.entry.list()[d.read:]
-	if n > 0 {
-		if len(rest) == 0 {
-			return nil, io.EOF
-		}
-		rest = rest[:min(n, len(rest))]
-	}
-	d.read += len(rest)
-	return rest, nil
-}
 
 // batch is a running "git cat-file --batch".
 type batch struct {

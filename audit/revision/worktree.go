@@ -5,12 +5,18 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"iter"
 	"os"
 	"slices"
 	"strings"
+	"sync"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/gitcase"
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
-// WorkTree opens the checked-out files, rooted at the repository's root. Files that a sparse checkout
+// WorkTree opens the checked-out files, rooted at the repository's root. They have the names, line endings and symbolic links
+// that a commit would have, so that every system reads the same files. Files that a sparse checkout
 // omits are read from the index, because Git treats them as unchanged. The caller must close release.
 func (r *Repo) WorkTree(ctx context.Context) (files fs.FS, release io.Closer, err error) {
 	top, err := r.Top(ctx)
@@ -21,22 +27,50 @@ func (r *Repo) WorkTree(ctx context.Context) (files fs.FS, release io.Closer, er
 	if err != nil {
 		return nil, nil, err
 	}
-	omitted := r.newTree(ctx)
-	omitted.addSkipped(index)
 	root, err := os.OpenRoot(top)
 	if err != nil {
 		return nil, nil, err
 	}
-	if len(omitted.entries) == 1 || !r.isSparse(ctx) {
-		return root.FS(), root, nil
+	w := &workTree{disk: root, omitted: r.newTree(ctx), staged: r.newTree(ctx)}
+	w.omitted.addSkipped(index)
+	if len(w.omitted.entries) > 1 && r.setting(ctx, "core.sparseCheckout") != "true" {
+		w.omitted = r.newTree(ctx)
 	}
-	tree := &sparseTree{root, omitted}
-	return tree, tree, nil
+	links := r.textLinks(ctx, index)
+	tracked := gitcase.Open(ctx, top)
+	if tracked != nil || len(links) > 0 {
+		w.names = &diskNames{disk: root.FS(), tracked: tracked, textLinks: links}
+	}
+	w.endings = newLineEndings(ctx, r, sync.OnceValue(func() *Tree {
+		for e := range indexEntries(index) {
+			w.staged.add(e.name, e.mode, e.object)
+		}
+		return w.staged
+	}))
+	return w, w, nil
 }
 
-func (r *Repo) isSparse(ctx context.Context) bool {
-	sparse, _ := r.git(ctx, "config", "--bool", "core.sparseCheckout") // fails if unset
-	return string(sparse) == "true\n"
+// textLinks returns the symbolic links that Git checks out as text files, which is the default on Windows.
+func (r *Repo) textLinks(ctx context.Context, index string) map[string]bool {
+	links := map[string]bool{}
+	for e := range indexEntries(index) {
+		if e.mode == linkMode {
+			links[e.name] = true
+		}
+	}
+	if len(links) > 0 && r.setting(ctx, "core.symlinks") != "false" {
+		return nil
+	}
+	return links
+}
+
+// setting returns a value of Git's configuration, with a Boolean as "true" or "false". It is empty if the key is unset.
+func (r *Repo) setting(ctx context.Context, key string) string {
+	value, err := r.git(ctx, "config", "--bool", key)
+	if err != nil {
+		value, _ = r.git(ctx, "config", key)
+	}
+	return strings.TrimSpace(string(value))
 }
 
 // index lists the files of the index, each with a tag, a mode, an object and a stage.
@@ -45,12 +79,29 @@ func (r *Repo) index(ctx context.Context) (string, error) {
 	return string(list), err
 }
 
+type indexEntry struct {
+	name, mode, object string
+	isSkipped          bool // not checked out, if the checkout is sparse
+}
+
+// indexEntries reads the output of "git ls-files -z -t --stage".
+func indexEntries(index string) iter.Seq[indexEntry] {
+	return func(yield func(indexEntry) bool) {
+		for line := range strings.SplitSeq(index, "\x00") {
+			head, name, _ := strings.Cut(line, "\t")
+			fields := strings.Fields(head) // tag, mode, object, stage
+			if len(fields) == 4 && !yield(indexEntry{name, fields[1], fields[2], fields[0] == "S"}) {
+				return
+			}
+		}
+	}
+}
+
 // addSkipped adds the files that are not checked out, from the output of "git ls-files -z -t --stage".
 func (t *Tree) addSkipped(index string) {
-	for line := range strings.SplitSeq(index, "\x00") {
-		head, name, _ := strings.Cut(line, "\t")
-		if fields := strings.Fields(head); len(fields) == 4 && fields[0] == "S" { // tag, mode, object, stage
-			t.add(name, fields[1], fields[2])
+	for e := range indexEntries(index) {
+		if e.isSkipped {
+			t.add(e.name, e.mode, e.object)
 		}
 	}
 }
@@ -65,37 +116,80 @@ func (r *Repo) Modified(ctx context.Context, rev, name string) bool {
 	return len(changed) > 0
 }
 
-// sparseTree is the working tree together with the files that are not checked out.
-type sparseTree struct {
+// workTree is the file system that WorkTree returns.
+type workTree struct {
 	disk    *os.Root
-	omitted *Tree
+	names   *diskNames // nil if the disk has Git's names and links
+	endings *lineEndings
+	omitted *Tree // the files that are not checked out
+	staged  *Tree // filled when endings first needs it
 }
 
-func (s *sparseTree) Open(name string) (fs.File, error) {
-	file, err := s.disk.FS().Open(name)
-	if errors.Is(err, fs.ErrNotExist) {
-		return s.omitted.Open(name)
+func (w *workTree) locate(name string) (location, error) {
+	if w.names == nil {
+		return location{name, name}, nil
 	}
-	return file, err
-}
-
-func (s *sparseTree) Stat(name string) (fs.FileInfo, error) {
-	info, err := fs.Stat(s.disk.FS(), name)
-	if errors.Is(err, fs.ErrNotExist) {
-		return s.omitted.Stat(name)
+	at, err := w.names.locate(name)
+	if err != nil {
+		return at, &fs.PathError{Op: "open", Path: name, Err: err}
 	}
-	return info, err
+	return at, nil
 }
 
-func (s *sparseTree) ReadDir(name string) ([]fs.DirEntry, error) {
-	entries, err := fs.ReadDir(s.disk.FS(), name)
-	if errors.Is(err, fs.ErrNotExist) {
-		return s.omitted.ReadDir(name)
+// OnDisk returns the path from the root that reading a name accesses.
+func (w *workTree) OnDisk(name string) string {
+	at, err := w.locate(name)
+	if err != nil {
+		return name
 	}
-	more, _ := s.omitted.ReadDir(name) // fails if the directory is fully checked out
-	entries = append(entries, more...)
-	slices.SortStableFunc(entries, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
-	return slices.CompactFunc(entries, func(a, b fs.DirEntry) bool { return a.Name() == b.Name() }), err
+	return at.onDisk
 }
 
-func (s *sparseTree) Close() error { return errors.Join(s.disk.Close(), s.omitted.Close()) }
+// readWorkTree reads from the disk, or else from the files that are not checked out.
+func readWorkTree[T any](w *workTree, name string, read func(location) (T, error), readOmitted func(string) (T, error)) (out T, _ error) {
+	at, err := w.locate(name)
+	if err == nil {
+		out, err = read(at)
+	}
+	if userfile.IsMissing(err) {
+		return readOmitted(name)
+	}
+	return out, err
+}
+
+func (w *workTree) Open(name string) (fs.File, error) { return open(w, name) }
+
+func (w *workTree) Stat(name string) (fs.FileInfo, error) {
+	return readWorkTree(w, name, func(at location) (fs.FileInfo, error) { return fs.Stat(w.disk.FS(), at.onDisk) }, w.omitted.Stat)
+}
+
+func (w *workTree) ReadFile(name string) ([]byte, error) {
+	return readWorkTree(w, name, func(at location) ([]byte, error) {
+		data, err := fs.ReadFile(w.disk.FS(), at.onDisk)
+		return w.endings.asCommitted(at.inGit, data), err
+	}, w.omitted.ReadFile)
+}
+
+func (w *workTree) ReadDir(name string) ([]fs.DirEntry, error) {
+	return readWorkTree(w, name, func(at location) ([]fs.DirEntry, error) {
+		entries, err := w.readDisk(at)
+		more, _ := w.omitted.ReadDir(at.inGit) // fails if the directory is fully checked out
+		entries = append(entries, more...)
+		slices.SortStableFunc(entries, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
+		return slices.CompactFunc(entries, func(a, b fs.DirEntry) bool { return a.Name() == b.Name() }), err
+	}, w.omitted.ReadDir)
+}
+
+func (w *workTree) readDisk(dir location) ([]fs.DirEntry, error) {
+	if w.names == nil {
+		return fs.ReadDir(w.disk.FS(), dir.onDisk)
+	}
+	return w.names.readDir(dir)
+}
+
+func (w *workTree) Lstat(name string) (fs.FileInfo, error) { return fs.Lstat(w.disk.FS(), name) }
+func (w *workTree) ReadLink(name string) (string, error)   { return fs.ReadLink(w.disk.FS(), name) }
+
+func (w *workTree) Close() error {
+	return errors.Join(w.disk.Close(), w.omitted.Close(), w.staged.Close())
+}

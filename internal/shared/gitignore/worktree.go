@@ -14,6 +14,7 @@ import (
 	"github.com/fluxcd/pkg/sourceignore/gitignore"
 
 	"github.com/mesh-audit/mesh-audit/internal/shared/gitcache"
+	"github.com/mesh-audit/mesh-audit/internal/shared/gitcase"
 	"github.com/mesh-audit/mesh-audit/internal/shared/gitenv"
 	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
@@ -25,6 +26,8 @@ type WorkTree struct {
 	dir   string
 	files map[string]bool // includes links, submodules and nested repositories
 	dirs  map[string]bool // the parents of files
+	// tracked recognizes a tracked file whose name on disk has another case.
+	tracked *gitcase.Names
 
 	ctx    context.Context //nolint:containedctx // file systems call Ignores, and have no context
 	nested sync.Map        // from a name in files to a func() *WorkTree
@@ -33,7 +36,9 @@ type WorkTree struct {
 // Open lists the working tree whose root is dir. An untracked file also counts as ignored if the .gitignore files
 // of an earlier revision match it, because a change can edit those files.
 func Open(ctx context.Context, dir string, earlier fs.FS) (*WorkTree, error) {
-	return open(ctx, dir, os.Environ(), &rules{tree: earlier, byDir: map[string][]gitignore.Pattern{}})
+	w, err := open(ctx, dir, os.Environ(), &rules{tree: earlier, byDir: map[string][]gitignore.Pattern{}})
+	w.tracked = gitcase.Open(ctx, dir)
+	return w, err
 }
 
 func open(ctx context.Context, dir string, env []string, earlier *rules) (*WorkTree, error) {
@@ -63,7 +68,9 @@ func open(ctx context.Context, dir string, env []string, earlier *rules) (*WorkT
 
 // Ignores reports whether a file, or every file in a directory, is ignored or missing. The name is a clean path from the root.
 // It is false for a path below a symbolic link that is not ignored.
-func (w *WorkTree) Ignores(name string) bool {
+func (w *WorkTree) Ignores(name string) bool { return w.omits(name) && w.omits(w.tracked.InGit(name)) }
+
+func (w *WorkTree) omits(name string) bool {
 	if w.files[name] || w.dirs[name] {
 		return false
 	}

@@ -3,6 +3,7 @@ package source
 import (
 	"bytes"
 	"fmt"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -28,8 +29,9 @@ type Ignored struct {
 	readable  []string
 	chartDirs []string
 
-	manifests sync.Map // from the path on disk to its *IgnoredManifest, which is nil for other files
-	byDigest  sync.Map // from the digest in a stand-in to its *IgnoredManifest
+	manifests   sync.Map // from the path on disk to its *IgnoredManifest, which is nil for other files
+	directories sync.Map // from the path on disk to the result of hidesDirectory
+	byDigest    sync.Map // from the digest in a stand-in to its *IgnoredManifest
 }
 
 // IgnoredManifest is an ignored file with Kubernetes resources.
@@ -124,6 +126,28 @@ func (i *Ignored) isInDownloadedChart(name string) bool {
 }
 
 func (i *Ignored) hides(name string) bool { return i.withholds(name) && i.manifest(name) == nil }
+
+// hidesDirectory reports a directory that no revision has, because it is empty or contains only hidden files, such as .DS_Store.
+func (i *Ignored) hidesDirectory(name string) bool {
+	if i == nil || !i.isIgnored(name) || i.isAllowed(name) || slices.Contains(i.chartDirs, name) || path.Base(name) == ".git" {
+		return false
+	}
+	if known, found := i.directories.Load(name); found {
+		return known.(bool)
+	}
+	entries, err := os.ReadDir(name)
+	isHidden := err == nil && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !i.hidesEntry(name, e) })
+	i.directories.Store(name, isHidden)
+	return isHidden
+}
+
+func (i *Ignored) hidesEntry(dir string, entry fs.DirEntry) bool {
+	name := slashpath.Join(dir, entry.Name())
+	if entry.IsDir() {
+		return i.hidesDirectory(name)
+	}
+	return i.hides(name)
+}
 
 func (i *Ignored) standIn(name string) []byte {
 	if !i.withholds(name) || i.manifest(name) == nil {

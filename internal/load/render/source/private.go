@@ -28,6 +28,8 @@ func (p privateFiles) check(name string) error {
 		return ErrGitDirectory
 	case p.ignored.hides(name):
 		return errIgnored
+	case p.ignored.hidesDirectory(name):
+		return fs.ErrNotExist
 	}
 	return nil
 }
@@ -41,7 +43,7 @@ func (p privateFiles) standIn(name string) ([]byte, error) {
 }
 
 func (p privateFiles) filter(dir string, entries []fs.DirEntry) []fs.DirEntry {
-	return slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return !e.IsDir() && p.ignored.hides(slashpath.Join(dir, e.Name())) })
+	return slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return p.ignored.hidesEntry(dir, e) })
 }
 
 // anyBelowRoot tests a path and its parents. It stops at the root, because a worktree can be inside a Git directory.
@@ -73,7 +75,15 @@ type checkout struct {
 	private privateFiles
 }
 
-func (c *checkout) resolve(name string) string { return realPath(slashpath.Join(c.private.root, name)) }
+// respelled is a working tree whose names can differ from those on disk.
+type respelled interface{ OnDisk(name string) string }
+
+func (c *checkout) resolve(name string) string {
+	if files, ok := c.files.(respelled); ok {
+		name = files.OnDisk(name)
+	}
+	return realPath(slashpath.Join(c.private.root, name))
+}
 
 func (c *checkout) Open(name string) (fs.File, error) {
 	standIn, err := c.private.standIn(c.resolve(name))
