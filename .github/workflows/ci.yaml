@@ -34,6 +34,24 @@ jobs:
           cache-dependency-path: "**/go.sum"
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run
+  platforms:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [macos-latest, windows-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 45
+    env:
+      CGO_ENABLED: "0"
+      GOFLAGS: -trimpath -gcflags=all=-dwarf=false
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+      - run: go build -o bin/ ./cmd/kubectl-mesh_audit
+      - run: go test -vet=off -v -run TestPlatforms ./internal/dev/platforms
   race:
     runs-on: ubuntu-latest
     timeout-minutes: 45
