@@ -309,10 +309,12 @@ func (r *run) addKnown(view *mesh.View, known *xds.Projection, touched map[strin
 		if n < 0 {
 			n = len(scopes)
 		}
-		if touched[namespace] {
-			r.addBatches(view, []*batch{fresh[namespace]})
-		} else {
+		switch {
+		case !touched[namespace]:
 			r.add(view, &xds.Projection{Scopes: scopes[:n], Services: known.Services}, nil)
+		case fresh[namespace] != nil:
+			r.addBatches(view, []*batch{fresh[namespace]})
+			delete(fresh, namespace) // the scopes of idle proxies come last, so a namespace can occur twice
 		}
 		scopes = scopes[n:]
 	}
