@@ -2,6 +2,7 @@ package calls
 
 import (
 	"cmp"
+	"math/bits"
 	"net/netip"
 	"slices"
 	"strings"
@@ -21,6 +22,8 @@ type Variation struct {
 // References describes sidecars by their variations from similar ones. The zero value is ready to use.
 type References struct {
 	similar xdslist.References[*reference]
+	// portWide counts the sidecars that have a variation for all destinations on a port.
+	portWide map[uint16]int
 }
 
 type reference struct {
@@ -44,21 +47,64 @@ type chainUse struct {
 // Vary returns an earlier sidecar that handles all connections like p, except for some variations and the overrides of both.
 // If no sidecar is similar, it returns p and keeps it as a reference. All sidecars must come from a.Load.
 func (r *References) Vary(a *Analyzer, p *Proxy) (similar *Proxy, variations []Variation) {
-	var v variationFinder
-	found, isFound := r.similar.Find(p.clusters.size, func(ref *reference) bool {
-		v = variationFinder{Analyzer: a, reference: ref, proxy: p}
-		return v.compareClusters() && v.compareListeners() && v.compareRoutes() && v.isBounded()
-	})
+	hasSimilar := false
+	find := func(allowsPortWide bool) (*reference, bool) {
+		return r.similar.Find(p.clusters.size, func(ref *reference) bool {
+			v := variationFinder{Analyzer: a, reference: ref, proxy: p}
+			if !v.compareClusters() || !v.compareListeners() || !v.compareRoutes() || !v.isBounded() {
+				return false
+			}
+			hasSimilar = true
+			variations = v.variations()
+			return allowsPortWide || !slices.ContainsFunc(variations, Variation.isPortWide)
+		})
+	}
+	found, isFound := find(false)
+	if !isFound && hasSimilar && !r.needsReference(variations) {
+		found, isFound = find(true)
+	}
 	if !isFound {
 		r.similar.Add(p.clusters.size, &reference{Proxy: p})
 		return p, nil
 	}
+	return found.Proxy, variations
+}
+
+// needsReference counts a sidecar with port-wide variations, and reports whether it should become a reference instead.
+// Such a sidecar is traced separately to every destination on the port. If many have a listener that the references lack, one of them
+// can describe the others. If they all differ, no reference helps, so only the 4th, 16th, 64th and so on become one.
+func (r *References) needsReference(variations []Variation) (isNeeded bool) {
+	if r.portWide == nil {
+		r.portWide = map[uint16]int{}
+	}
+	counted := map[uint16]bool{}
+	for _, v := range variations {
+		port := v.Address.Port()
+		if !v.isPortWide() || counted[port] {
+			continue
+		}
+		counted[port] = true
+		r.portWide[port]++
+		count := r.portWide[port]
+		isPowerOfFour := bits.OnesCount(uint(count)) == 1 && bits.TrailingZeros(uint(count))%2 == 0
+		isNeeded = isNeeded || count > 1 && isPowerOfFour
+	}
+	return isNeeded
+}
+
+// isPortWide reports whether no domain, server name or address limits the variation.
+func (v Variation) isPortWide() bool {
+	isLimited := !v.Address.Addr().IsUnspecified() || len(v.ServerNames) > 0 && len(v.Prefixes) == 0
+	return !v.OnlyDomains && (v.Bound || !isLimited)
+}
+
+func (v *variationFinder) variations() (variations []Variation) {
 	for _, use := range v.differing {
 		for _, address := range use.listener.addresses {
-			variations = append(variations, a.variationOf(use, address))
+			variations = append(variations, v.variationOf(use, address))
 		}
 	}
-	return found.Proxy, variations
+	return variations
 }
 
 func (a *Analyzer) variationOf(use chainUse, address netip.AddrPort) Variation {
