@@ -21,6 +21,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/envoycheck"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // Rejected returns the resources that make Envoy reject a part of a proxy's configuration.
@@ -31,6 +32,14 @@ func (f *Finder) Rejected(p *mesh.Proxy, r *dataplane.Rejection) (out []result.C
 	add := func(object result.Ref, field string) {
 		if c := (result.Cause{Object: object, Field: field, Text: r.Text}); !slices.Contains(out, c) {
 			out = append(out, c)
+		}
+	}
+	if r.TakesOwnAddress {
+		for _, svc := range f.servicesOfListener(p, r.Name) {
+			add(svc.Ref, "spec.ports")
+		}
+		if len(out) > 0 {
+			return out
 		}
 	}
 	if patch := dataplane.AddedBy(p, networking.EnvoyFilter_EXTENSION_CONFIG)[r.Name]; patch.Filter != nil && r.IsExtension() {
@@ -103,6 +112,22 @@ func (f *Finder) Rejected(p *mesh.Proxy, r *dataplane.Rejection) (out []result.C
 		add(result.Ref{}, "")
 	}
 	return out
+}
+
+// servicesOfListener returns the services that one of a proxy's listeners is sent for.
+func (f *Finder) servicesOfListener(p *mesh.Proxy, name string) (services []*mesh.Service) {
+	config, err := f.ways.Config(p)
+	if err != nil { // the trace has reported it
+		return nil
+	}
+	if listener := xdslist.Find(config.Resources.LDS, name); listener != nil {
+		listener.Divide(func(host string, _ int64) {
+			if svc := f.Known(p, host); svc != nil {
+				services = append(services, svc)
+			}
+		})
+	}
+	return services
 }
 
 // breakingPatch bisects a proxy's EnvoyFilter patches for the one that introduces a rejection. It returns nil if

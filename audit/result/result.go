@@ -69,6 +69,8 @@ type Part struct {
 	// rules[1].matches[0]".
 	From  []string `json:"from,omitempty"`
 	Names []string `json:"names,omitempty"` // the sorted hosts of a name table, if requested
+	// NameBytes has the size of each entry in Names.
+	NameBytes []int32 `json:"-"`
 	// the resource that defines this component, such as a VirtualService; not set for a service's default configuration
 	By     Ref    `json:"by,omitzero"`
 	Bytes  int64  `json:"bytes,omitzero"`  // the part's share of the resource's size; 0 if unknown

@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // AuditedGroup returns the audit that has the messages of a proxy, and the proxy's group in it.
@@ -52,4 +53,18 @@ func auditedDigest(list []*result.Resource, name string, message any) result.Dig
 		}
 	}
 	return 0
+}
+
+// HasCluster reports whether a proxy receives a cluster for any port of a host.
+func (n *Network) HasCluster(proxy *mesh.Proxy, host string) bool {
+	_, outbound := n.configs.source(proxy, false)
+	clusters := outbound().CDS
+	for _, svc := range proxy.View.ServicesByHost(host) {
+		for _, port := range svc.Ports {
+			if xdslist.Find(clusters, envoy.OutboundCluster(port.Number, "", host)) != nil {
+				return true
+			}
+		}
+	}
+	return false
 }

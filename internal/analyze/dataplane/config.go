@@ -30,6 +30,7 @@ type configCache struct {
 	builders map[*mesh.View]*configBuilder
 	envoys   map[any]*calls.Proxy                                 // by the key from source
 	fixed    map[xdslist.Key[*result.Resource]][]*result.Resource // the clusters of a list that belong to no service
+	names    map[nameQuery][]calls.Endpoint
 	lists    xdslist.Recent                                       // of messages; scopes can share them
 
 	reuse *endpointReuse // see Network.ReuseConfig; can be nil
@@ -46,7 +47,7 @@ type workloadKey struct {
 }
 
 func newConfigCache(audit *result.Audit) configCache {
-	c := configCache{builders: map[*mesh.View]*configBuilder{}, envoys: map[any]*calls.Proxy{}}
+	c := configCache{builders: map[*mesh.View]*configBuilder{}, envoys: map[any]*calls.Proxy{}, names: map[nameQuery][]calls.Endpoint{}}
 	if audit == nil || len(audit.Scopes) == 0 || len(messages[*clusterv3.Cluster](audit.Scopes[0].Resources.CDS)) == 0 {
 		return c
 	}

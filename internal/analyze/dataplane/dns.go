@@ -35,10 +35,10 @@ func (dnsHop) forward(n *Network, f *Flow) []branch {
 		return finish(step, answer.Failure)
 	}
 	var branches []branch
-	for _, group := range n.groupReplicas(answer.peersOf(f.At)) {
+	for _, group := range n.recordGroups(&answer, answer.peersOf(f.At)) {
 		next := f.to(netip.AddrPortFrom(group.endpoint.Address.Addr(), f.Destination.Port()))
 		if f.Request.Source.Principal == "" { // the imports of a client outside the input are unknown
-			next.allocated = n.allocatedAddress(f.At, &answer)
+			next.allocated = answer.allocatedAddress(group.endpoint.Address.Addr())
 		}
 		branches = append(branches, branch{group.share, &step, OutboundCapture, next})
 	}
@@ -52,11 +52,11 @@ func (dnsHop) inspect(n *Network, f *Flow, fp *Fingerprint) {
 		fp.addText(n.namesOf(f.At, f.Request.Host, f.Request.Port)...)
 	}
 	fp.add(n.egressDigest(f.At))
-	addValue(fp, n.allocatedAddress(f.At, &answer))
 	addValue(fp, len(answer.Records)) // peersOf changes the shares
-	for _, group := range n.groupReplicas(answer.Records) {
+	for _, group := range n.recordGroups(&answer, answer.Records) {
 		address := group.endpoint.Address.Addr()
 		addValue(fp, address)
+		addValue(fp, answer.allocatedAddress(address))
 		addValue(fp, group.share)
 		f.Destination = netip.AddrPortFrom(address, f.Destination.Port()) // the first hop owns the flow, and no step records it
 		if pod := n.pods().byAddress[address]; pod != nil {
@@ -83,6 +83,8 @@ type Answer struct {
 
 	doubt  Reason
 	target *Service // like Service, after following aliases
+	// isFromDNSProxy is true if the client's agent or ztunnel answered for a ServiceEntry.
+	isFromDNSProxy bool
 }
 
 // peersOf omits the client's own address, unless it is the only one.
@@ -163,6 +165,9 @@ func (n *Network) lookup(client *Pod, host string, port int) Answer {
 	}
 	if client.UsesZtunnelDNS() {
 		return n.lookupInZtunnel(client, registered)
+	}
+	if answer, found := n.askDNSProxy(client, registered.Host, port); found {
+		return answer
 	}
 	address := FirstAddress(registered.AddressesFor(proxy))
 	if address.IsUnspecified() {

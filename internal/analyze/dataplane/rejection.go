@@ -51,6 +51,8 @@ func (r *Rejection) Effect() string {
 	switch {
 	case r.hasDefault:
 		return keepsFilter + "uses its default_config"
+	case r.TakesOwnAddress:
+		return "Running proxies keep their own listener, but a restarted proxy might not become ready"
 	case r.IsExtension():
 		return keepsFilter + "fails all requests that reach the filter"
 	case r.AffectsAll():
@@ -154,6 +156,7 @@ func (n *Network) RejectionRisk(proxy *mesh.Proxy) Risk {
 	view, gateway := proxy.View, proxy.Kind == mesh.RouterProxy
 	risk := n.riskOfView(view)
 	risk.Listeners, risk.Routes = risk.Listeners || gateway || len(n.InvalidSettings(proxy)) > 0, risk.Routes || gateway
+	risk.Listeners = risk.Listeners || n.usesOwnPort(proxy)
 	risk.Routes = risk.Routes || len(CatchAllServices(proxy)) > 0
 	// An IPv6 waypoint can get an empty address matcher for a headless Service.
 	risk.Listeners = risk.Listeners || proxy.Kind == mesh.WaypointProxy && !proxy.IPv4 && !view.Behaviours.HBONE.SkipUnaddressed
@@ -302,13 +305,13 @@ func (n *Network) findRejections(proxy *mesh.Proxy, m calls.Messages) []*Rejecti
 		}
 	}
 	matchesSNI := func(c *listenerv3.FilterChain) bool { return len(c.GetFilterChainMatch().GetServerNames()) > 0 }
+	added := AddedBy(proxy, networking.EnvoyFilter_LISTENER)
+	isAdded := func(name string) bool { return added[name] != Patch{} }
+	conflicts := envoycheck.AddressConflicts(m.Listeners, n.ownListeners(proxy, m.Listeners), isAdded)
 	for _, l := range m.Listeners {
-		add(risk.Listeners || slices.ContainsFunc(l.GetFilterChains(), matchesSNI), calls.Listener, l.GetName(), l)
-	}
-	if added := AddedBy(proxy, networking.EnvoyFilter_LISTENER); risk.Listeners && len(added) > 0 {
-		conflicts := envoycheck.AddressConflicts(m.Listeners, func(name string) bool { return added[name] != Patch{} })
-		for _, r := range candidates {
-			r.Problem = conflicts[r.Name]
+		conflict := conflicts[l.GetName()]
+		if conflict != nil || risk.Listeners || slices.ContainsFunc(l.GetFilterChains(), matchesSNI) {
+			candidates = append(candidates, &Rejection{Problem: conflict, Stage: calls.Listener, Name: l.GetName(), Message: l})
 		}
 	}
 	for _, routes := range m.Routes {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/net/publicsuffix"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
@@ -113,8 +112,7 @@ var originalDomains = strings.Fields("com edu gov int mil net org")
 // Words such as "shop" are both namespaces and top-level domains, and count as domains only for HTTPS.
 func MayNameService(host string, port int) bool {
 	_, namespace, _ := strings.Cut(host, ".")
-	_, public := publicsuffix.PublicSuffix(host)
-	isDomain := public && (len(namespace) == len("io") || slices.Contains(originalDomains, namespace) || port == 443)
+	isDomain := isPublicDomain(host) && (len(namespace) == len("io") || slices.Contains(originalDomains, namespace) || port == 443)
 	return namespace != "" && !strings.ContainsAny(namespace, ".:") && !slices.Contains(privateDomains, namespace) && !isDomain
 }
 

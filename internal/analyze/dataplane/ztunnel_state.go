@@ -116,7 +116,7 @@ func (n *Network) lookupInZtunnel(client *Pod, registered *mesh.Service) Answer 
 		return Answer{Records: recordFor(ExternalAddress), Object: registered.Ref, Registered: registered}
 	}
 	usable := slices.IndexFunc(svc.Addresses, func(p netip.Prefix) bool { return p.Addr().Is4() == client.Address.Is4() })
-	return Answer{Records: recordFor(svc.Addresses[max(usable, 0)].Addr()), Object: svc.Model.Ref, Registered: svc.Model}
+	return Answer{Records: recordFor(svc.Addresses[max(usable, 0)].Addr()), Object: svc.Model.Ref, Registered: svc.Model, isFromDNSProxy: true}
 }
 
 // answerHeadless replaces the records of a headless Service with the endpoints that ztunnel knows, which include WorkloadEntries.

@@ -1,8 +1,8 @@
 package envoycheck
 
 import (
-	"fmt"
 	"net/netip"
+	"slices"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
@@ -15,21 +15,41 @@ func checkRange(r *corev3.CidrRange) *Problem {
 	return nil
 }
 
-// AddressConflicts returns a problem for each of the added listeners that has the address of another listener.
-// Envoy loads the listeners that EnvoyFilters add last, so it keeps the others (Envoy listener_manager_impl.cc).
-func AddressConflicts(listeners []*listenerv3.Listener, isAdded func(name string) bool) map[string]*Problem {
-	owners, problems := map[string]string{}, map[string]*Problem{}
+// socket is the address of a listener.
+type socket struct {
+	protocol corev3.SocketAddress_Protocol
+	address  string
+	port     uint32
+}
+
+func socketOf(l *listenerv3.Listener) socket {
+	s := l.GetAddress().GetSocketAddress()
+	return socket{s.GetProtocol(), s.GetAddress(), s.GetPortValue()}
+}
+
+// AddressConflicts returns a problem for each listener that has the address of another one (Envoy listener_manager_impl.cc).
+// It blames those that EnvoyFilters add, which Envoy loads last, and otherwise those of services. own has the proxy's own
+// listeners, such as virtualOutbound. istiod names the others after their addresses, so those cannot conflict with each other.
+func AddressConflicts(listeners, own []*listenerv3.Listener, isAdded func(name string) bool) map[string]*Problem {
+	problems := map[string]*Problem{}
+	owners := map[socket]string{}
+	for _, l := range own {
+		owners[socketOf(l)] = l.GetName()
+	}
+	hasAdded := slices.ContainsFunc(listeners, func(l *listenerv3.Listener) bool { return isAdded(l.GetName()) })
 	for _, added := range []bool{false, true} {
 		for _, l := range listeners {
-			socket := l.GetAddress().GetSocketAddress()
-			if socket.GetPortValue() == 0 || isAdded(l.GetName()) != added {
+			at := socketOf(l)
+			if at.port == 0 || isAdded(l.GetName()) != added {
 				continue
 			}
-			address := fmt.Sprintf("%s %s:%d", socket.GetProtocol(), socket.GetAddress(), socket.GetPortValue())
-			if owner := owners[address]; owner == "" {
-				owners[address] = l.GetName()
-			} else if added && owner != l.GetName() {
-				problems[l.GetName()] = problemf("", "listener %s already has the address %s", owner, address)
+			switch owner := owners[at]; {
+			case owner == "" && hasAdded:
+				owners[at] = l.GetName()
+			case owner != "" && owner != l.GetName():
+				problem := problemf("", "listener %s already has the address %s %s:%d", owner, at.protocol, at.address, at.port)
+				problem.TakesOwnAddress = !added
+				problems[l.GetName()] = problem
 			}
 		}
 	}

@@ -30,6 +30,8 @@ type Problem struct {
 	MissingCluster string
 	// Undecodable is set if the resource violates a constraint of the API outside its extensions.
 	Undecodable bool
+	// TakesOwnAddress is set if a generated listener has an address that the proxy itself listens on.
+	TakesOwnAddress bool
 	// AcceptedFrom is the first minor version of Envoy that may accept the resource, or 0 if none does.
 	AcceptedFrom int
 }

@@ -55,7 +55,7 @@ func (g *grouper) partition(d *Destination) (parts []Set, err error) {
 			parts = append(parts, SetOf(id))
 		}
 		return parts, nil
-	case usesSearchPath(d.Request.Host):
+	case usesSearchPath(d.Request.Host), g.resolvesByScope(d.Request.Host):
 		for _, c := range g.classes {
 			parts = append(parts, SetOf(c.clients...))
 		}
@@ -149,6 +149,18 @@ func (g *grouper) specificParts(d *Destination, fallbacks *portFallbacks) (parts
 
 // usesSearchPath reports whether a name can resolve differently in each namespace.
 func usesSearchPath(host string) bool { return strings.Count(host, ".") < 2 && host != calls.Unknown }
+
+// resolvesByScope reports whether the DNS proxies of clients with the same settings can return different addresses for a host.
+func (g *grouper) resolvesByScope(host string) bool {
+	for _, resolver := range g.resolvers {
+		for side, network := range g.Networks {
+			if network.ResolvesByScope(g.Clients[resolver.first].Pods[side], host) {
+				return true
+			}
+		}
+	}
+	return false
+}
 
 // addressesOf returns the addresses that decide how any client treats a destination.
 func (g *grouper) addressesOf(d *Destination) []netip.Addr {
