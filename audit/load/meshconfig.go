@@ -2,8 +2,10 @@ package load
 
 import (
 	"fmt"
+	"slices"
 
 	yaml "go.yaml.in/yaml/v3"
+	meshconfig "istio.io/api/mesh/v1alpha1"
 	corev1 "k8s.io/api/core/v1"
 )
 
@@ -23,6 +25,10 @@ func MeshConfig(file []byte) (text string, line int, err error) {
 		var fields map[string]any
 		if err := root.Decode(&fields); err != nil && !root.IsZero() {
 			return "", 0, err
+		}
+		if key := helmValuesKey(&root); key != nil {
+			return "", 0, fmt.Errorf("line %d: %s is a Helm value, not a field of the mesh config. Specify a file with only the contents of "+
+				"meshConfig, or the istio ConfigMap. To use all of istiod's values, add its Helm release to the input", key.Line, key.Value)
 		}
 		return string(file), 1, nil
 	}
@@ -70,6 +76,28 @@ func valueOf(n *yaml.Node, key string) *yaml.Node {
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		if n.Content[i].Value == key {
 			return n.Content[i+1]
+		}
+	}
+	return nil
+}
+
+// helmValuesKey returns a key that shows that a document has the values of the istiod chart, or nil.
+// An umbrella chart nests them under the name of its dependency.
+func helmValuesKey(node *yaml.Node) *yaml.Node {
+	if node.Kind == yaml.DocumentNode && len(node.Content) > 0 {
+		return helmValuesKey(node.Content[0])
+	}
+	fields := (&meshconfig.MeshConfig{}).ProtoReflect().Descriptor().Fields()
+	for i := 0; node.Kind == yaml.MappingNode && i+1 < len(node.Content); i += 2 {
+		key := node.Content[i]
+		if slices.Contains([]string{"meshConfig", "pilot", "global"}, key.Value) {
+			return key
+		}
+		if fields.ByJSONName(key.Value) != nil || fields.ByTextName(key.Value) != nil {
+			continue
+		}
+		if nested := helmValuesKey(node.Content[i+1]); nested != nil {
+			return nested
 		}
 	}
 	return nil
