@@ -227,6 +227,7 @@ func (f *lintFlags) run(ctx context.Context, g *global, o lint.Options) error {
 	if o.Filter, err = f.filter(g, in.Snapshot); err != nil {
 		return err
 	}
+	o.Assumed = in.WithAssumedServers()
 	if o.Validator, err = f.envoy.open(ctx); err != nil {
 		return err
 	}

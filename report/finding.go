@@ -35,6 +35,8 @@ func findingNotes(f *result.Finding) []textui.Note {
 	}
 	if f.Proxies+len(f.Examples) > 0 {
 		notes = append(notes, textui.Note{Label: "impact", Text: impactText(f)})
+	} else if f.Assumed {
+		notes = append(notes, textui.Note{Label: "impact", Text: "workloads that the input lacks (assumed)"})
 	}
 	for i := range f.Fix {
 		note := fixNote(&f.Fix[i], f.Object)
@@ -58,9 +60,12 @@ func impactText(f *result.Finding) string {
 		workloads += ", ..."
 	}
 	text := count(f.Proxies, "proxy", "proxies") + " (" + workloads + ")"
-	if f.Assumed {
+	switch {
+	case f.Assumed && f.Proxies > 0:
+		text += ", with the workloads that the input lacks (assumed)"
+	case f.Assumed:
 		text = workloads + " (assumed)"
-	} else if f.Proxies == 0 {
+	case f.Proxies == 0:
 		text = workloads + " (no running pods)"
 	}
 	if f.Symptom == "" {

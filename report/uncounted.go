@@ -17,6 +17,9 @@ func printUncounted(w *textui.Printer, list []result.Uncounted, all bool) {
 			w.Text("Not counted: more than one pod of " + names + ", because the input has no Nodes.")
 		case result.NoReplicas:
 			w.Text("Not counted: " + names + ", which " + verb(len(alike), "has", "have") + " 0 replicas.")
+		case result.HeadlessPods:
+			w.Text("Not counted: the pods of headless " + names + ". Each pod adds a listener for each TCP port to every sidecar that " +
+				"receives the Service.")
 		}
 	}
 }

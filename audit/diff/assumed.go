@@ -4,56 +4,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
-
-// withoutAnyService returns an audit in which the sizes of real proxies omit unseen.AnyService, as those of the scope command do.
-// The size of an assumed sidecar includes it, so that importing a namespace is growth.
-func withoutAnyService(a *result.Audit) *result.Audit {
-	if !slices.ContainsFunc(a.Services, func(s result.Service) bool { return s.Proxies > 0 && unseen.IsAnyService(s.Host, "") }) {
-		return a
-	}
-	out := *a
-	out.Groups = slices.Clone(a.Groups)
-	scopes := map[string]*result.Scope{}
-	for i := range a.Scopes {
-		scopes[a.Scopes[i].ID] = &a.Scopes[i]
-	}
-	isReal := map[string]bool{}
-	for i := range a.Proxies {
-		if a.Proxies[i].AssumedFor == "" {
-			isReal[a.Proxies[i].Group] = true
-		}
-	}
-	sizes := map[listID]int64{}
-	for i := range out.Groups {
-		g := &out.Groups[i]
-		if !isReal[g.ID] {
-			continue
-		}
-		for _, xdsType := range result.CommonTypes {
-			list := *scopes[g.Scope].Resources.Of(xdsType)
-			size, known := sizes[idOfList(list)]
-			if !known {
-				size = anyServiceBytes(list)
-				sizes[idOfList(list)] = size
-			}
-			*g.Bytes.Of(xdsType) -= size
-			g.Bytes.Total -= size
-			out.Mesh.Totals.Bytes -= size * int64(g.Proxies)
-		}
-	}
-	return &out
-}
-
-func anyServiceBytes(list []*result.Resource) (size int64) {
-	for _, r := range list {
-		if unseen.IsAnyService(r.Service, r.Name) {
-			size += r.Bytes
-		}
-	}
-	return size
-}
 
 // noteAssumedSidecars states the assumption. Reports show it by default only if such a sidecar changes.
 func (c *comparer) noteAssumedSidecars() {

@@ -25,8 +25,6 @@ type Options struct {
 // Compare tells what is different in head. Both audits need their resources
 // with details.
 func Compare(base, head *result.Audit, o Options) *result.Diff {
-	base = withoutAnyService(base)
-	head = withoutAnyService(head)
 	c := &comparer{
 		base: newSide(base), head: newSide(head),
 		scopes: map[scopePair][]*found{}, index: map[changeKey]int{}, complete: map[scopePair][]int{},

@@ -68,7 +68,8 @@ type Mesh struct {
 	tree        fs.FS               // the files' revision or work tree; nil: the disk, or no files
 	inject      complete.Injection  // assumed for the manifests of a single mesh
 	images      map[string][]string
-	origin      *origin // nil for a cluster, a snapshot or a report
+	origin      *origin            // nil for a cluster, a snapshot or a report
+	asRead      *snapshot.Snapshot // Snapshot before sidecars were assumed; nil if none were requested
 }
 
 // Misuse is an error of what was asked for, not of what was read.

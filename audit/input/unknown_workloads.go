@@ -1,10 +1,12 @@
 package input
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/complete"
 	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/install"
 	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
@@ -52,8 +54,21 @@ func (m *Mesh) revision() placeholder.Revision {
 // assumeSidecars adds the assumed sidecars to a mesh that is not compared with another one.
 func (o *Options) assumeSidecars(m *Mesh) {
 	if o.AssumeWorkloads && m.origin != nil {
+		m.asRead = m.Snapshot
 		m.Snapshot = placeholder.AddSidecars(m.revision(), m.origin.injection)
 	}
+}
+
+// WithAssumedServers returns the mesh with the sidecars of Options.AssumeWorkloads, and with the servers that its resources name but
+// whose Services or pods it lacks. Those servers enlarge real proxies too, so the result is not suitable for totals.
+// If no workloads are assumed, as for a cluster, the result is Snapshot itself.
+func (m *Mesh) WithAssumedServers() *snapshot.Snapshot {
+	if m.origin == nil {
+		return m.Snapshot
+	}
+	revision := m.revision()
+	revision.Snapshot = cmp.Or(m.asRead, m.Snapshot)
+	return placeholder.AddSidecarsAndServers(revision, m.origin.injection)
 }
 
 // assumeWorkloads adds the assumed sidecars and servers to both sides. As for real workloads, the base decides on injection.

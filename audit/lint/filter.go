@@ -30,7 +30,7 @@ func (f Filter) apply(p *Pass, findings []*finding, report *result.Lint) []*find
 	}
 	total := len(findings)
 	findings = slices.DeleteFunc(findings, func(found *finding) bool { return f.excludes(found.Object) || !affectsSelected(found) })
-	report.Filtered = total - len(findings)
+	report.Filtered += total - len(findings)
 	report.Unjudged = slices.DeleteFunc(slices.Clone(report.Unjudged), func(u result.Unjudged) bool {
 		return !u.Object.IsZero() && f.excludes(u.Object)
 	})

@@ -28,6 +28,9 @@ type Options struct {
 	SmallCosts bool          // tell of costs (MA4) below 1 MB of a connection, too
 	Traffic    *traffic.Seen // the calls that are known to happen; nil: none is
 	Filter     Filter        // used by Run only
+	// Assumed is the mesh with the sidecars and servers that are assumed where the input lacks workloads. It can be nil.
+	// Run adds the findings that only this mesh has, marked as Assumed.
+	Assumed *snapshot.Snapshot
 	// FixesPerRule makes Run look for the fixes of only the first findings of each rule. 0 means all findings.
 	FixesPerRule int
 	// FixCost compares a fixed mesh with the original, for Fix.Cost. It can be nil. Only Run calls it, and only on a small mesh.
@@ -60,18 +63,11 @@ func Run(snap *snapshot.Snapshot, o Options) (*result.Lint, error) {
 		out.Rules = append(out.Rules, r.describe(&o))
 	}
 	findings, accepted := p.told()
-	out.Silenced = len(accepted)
-	addFingerprints(snap, withDuplicates(findings))
-	if o.Known != nil {
-		all := len(findings)
-		findings = withoutBaseline(findings, o.Known.Findings)
-		out.Known = all - len(findings)
+	known := subjectsOf(slices.Concat(withDuplicates(findings), accepted))
+	err = p.addFindings(out, findings, accepted, o)
+	if err == nil && o.Assumed != nil && o.Assumed != snap {
+		err = addAssumedFindings(out, known, o)
 	}
-	findings = o.Filter.apply(p, findings, out)
-	p.nameExamples(findings)
-	out.Untried = p.fix(o.again(), firstOfEachRule(findings, o.FixesPerRule))
-	out.Findings = plain(findings)
-	err = p.addFixCosts(out, &o)
 	if err != nil {
 		return nil, err
 	}
@@ -82,6 +78,22 @@ func Run(snap *snapshot.Snapshot, o Options) (*result.Lint, error) {
 	}
 	out.Gaps = append(out.Gaps, nothingAnalyzed(p.Mesh.Snapshot)...)
 	return out, nil
+}
+
+// addFindings adds the findings that the baseline and the filter do not hide, with their fixes, and counts the others.
+func (p *Pass) addFindings(out *result.Lint, findings, accepted []*finding, o Options) error {
+	out.Silenced += len(accepted)
+	addFingerprints(p.Mesh.Snapshot, withDuplicates(findings))
+	if o.Known != nil {
+		all := len(findings)
+		findings = withoutBaseline(findings, o.Known.Findings)
+		out.Known += all - len(findings)
+	}
+	findings = o.Filter.apply(p, findings, out)
+	p.nameExamples(findings)
+	out.Untried += p.fix(o.again(), firstOfEachRule(findings, o.FixesPerRule))
+	out.Findings = append(out.Findings, plain(findings)...)
+	return p.addFixCosts(out, &o)
 }
 
 func firstOfEachRule(findings []*finding, limit int) (first []*finding) {

@@ -23,8 +23,14 @@ func (f *finding) weighAssumedSidecars() {
 			return
 		}
 	}
-	f.Assumed = len(f.touched) > 0
-	if f.Assumed && f.Severity == result.SeverityError {
+	if len(f.touched) > 0 {
+		f.markAssumed()
+	}
+}
+
+func (f *finding) markAssumed() {
+	f.Assumed = true
+	if f.Severity == result.SeverityError {
 		f.Severity = result.SeverityWarning
 	}
 }

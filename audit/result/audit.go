@@ -40,7 +40,7 @@ type Audit struct {
 // Uncounted is a resource whose pods are missing from the totals.
 type Uncounted struct {
 	Object Ref             `json:"object"`
-	Reason UncountedReason `json:"reason"` // operator, nodesUnknown or noReplicas
+	Reason UncountedReason `json:"reason"` // operator, nodesUnknown, noReplicas or headlessPods
 }
 
 // UncountedReason is why the pods of a resource are missing.
@@ -51,6 +51,7 @@ const (
 	CreatedByOperator UncountedReason = "operator"     // a custom resource, for which an operator might create pods and Services
 	NodesUnknown      UncountedReason = "nodesUnknown" // a DaemonSet, which is counted with one pod
 	NoReplicas        UncountedReason = "noReplicas"   // a workload at 0 replicas, which an autoscaler can start
+	HeadlessPods      UncountedReason = "headlessPods" // a headless TCP Service without pods, each of which would add a listener
 )
 
 // MeshInfo summarizes the mesh for the header of a report.

@@ -72,7 +72,7 @@ type Finding struct {
 	Commands []string `json:"commands,omitempty"`
 	// In a lint report, identifies the content of a field inside a list, so that --baseline recognizes the finding at another index.
 	Fingerprint string `json:"fingerprint,omitempty"`
-	// True if only assumed sidecars are affected. Such a finding is never an error.
+	// True if the finding depends on assumed sidecars or servers. Such a finding is never an error.
 	Assumed bool `json:"assumed,omitempty"`
 }
 

@@ -39,11 +39,34 @@ func isOfAssumedSidecar(edit result.GeneratedEdit) bool {
 
 // isAssumed reports whether only an assumed sidecar or server shows a verdict.
 func (c *classifier) isAssumed(v *verdict) bool {
-	if v.Client.IsAssumed() {
+	if v.Client.IsAssumed() || v.ofAssumedPrincipals {
 		return true
 	}
 	isInMesh := !v.Request.Source.External && v.Request.Callout == nil
 	return isInMesh && !v.observed && isAssumedServer(c.Networks[reach.Base], dependency.ServiceHost(v.Destination.Name()))
+}
+
+// keepAssumedPrincipals narrows a verdict to the principals whose own namespace has an assumed sidecar and no observed clients.
+// The workloads that this sidecar represents can have any service account. It changes nothing if there is no such principal.
+func (c *classifier) keepAssumedPrincipals(v *verdict) (found bool) {
+	var assumed reach.Set
+	for id := range v.Clients.All {
+		namespace, _ := reach.ParsePrincipal(c.Clients[id].Sources[reach.Head].Principal)
+		isObserved := c.absent != nil && c.absent.observedIn[namespace]
+		if !isObserved && hasAssumedSidecar(c.Networks[reach.Head].Mesh.Snapshot, namespace) {
+			assumed.Add(id)
+		}
+	}
+	if assumed.Empty() {
+		return false
+	}
+	v.Clients = assumed
+	v.ofAssumedPrincipals = true
+	return true
+}
+
+func hasAssumedSidecar(snap *snapshot.Snapshot, namespace string) bool {
+	return unseen.IsSidecar(snapshot.Find(snap.Pods, snapshot.Key{Kind: "Pod", Namespace: namespace, Name: unseen.SidecarName}))
 }
 
 // skipObservedNamespaces removes the assumed sidecars of the namespaces whose real clients are in the traffic data. Their stand-ins decide.
@@ -161,9 +184,8 @@ func mayBeInMesh(network *dataplane.Network, namespace string) bool {
 		return namespace != network.Mesh.Views[0].RootNamespace && namespace != metav1.NamespaceSystem
 	}
 	ns := snapshot.Find(snap.Namespaces, snapshot.Key{Kind: "Namespace", Name: namespace})
-	hasAssumedSidecar := snapshot.Find(snap.Pods, snapshot.Key{Kind: "Pod", Namespace: namespace, Name: unseen.SidecarName}) != nil
 	isLabeled := ns != nil && (injection.Requested(ns.Labels) || snapshot.RequestsAmbient(ns.Labels, nil))
-	return hasAssumedSidecar || isLabeled
+	return hasAssumedSidecar(snap, namespace) || isLabeled
 }
 
 // transportProblem describes a change to a cluster's TLS mode that the unknown pods of its Service might reject.

@@ -56,6 +56,8 @@ type verdict struct {
 	witnesses       []string           // of a potential failure
 	missing         result.MissingData // set if no client is known to send the request, but it has no witness
 	isAssumed       bool               // see classifier.isAssumed
+
+	ofAssumedPrincipals bool // see classifier.keepAssumedPrincipals
 	blamed          blamed
 	// traced is the outcome in the head mesh before any rule changed it.
 	traced reach.Summary

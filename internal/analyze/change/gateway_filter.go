@@ -48,6 +48,10 @@ func (a *Analysis) warnOfGatewayFilter(d *result.Diff) {
 	filters := func(view *mesh.View) bool { return view.Flags.FilterGatewayClusterConfig }
 	isFiltered := func(pod *dataplane.Pod) bool { return pod.IsGateway() && filters(pod.Proxy().View) }
 	if !slices.ContainsFunc(a.networks[reach.Base].Mesh.Views, filters) && slices.ContainsFunc(a.networks[reach.Head].Pods(), isFiltered) {
-		d.Warnings = append(d.Warnings, result.Warning{Text: "The change turns on the gateway cluster filter. " + dependency.GatewayFilterRisk})
+		text := "The change turns on the gateway cluster filter. " + dependency.GatewayFilterRisk
+		if d.Summary.AssumedSidecars > 0 {
+			text += " The saving is a lower bound, because the filter also removes the Services that the input lacks."
+		}
+		d.Warnings = append(d.Warnings, result.Warning{Text: text})
 	}
 }

@@ -240,6 +240,9 @@ func (c *classifier) weighTargetedDenial(v *verdict) {
 	if v.category != broken || v.After.Worst.DenyingRule() == "" {
 		return
 	}
+	if v.Request.Method != http.MethodTrace && v.Client.Kind == reach.NamedPrincipal && c.keepAssumedPrincipals(v) {
+		return
+	}
 	if v.Request.Method == http.MethodTrace || v.Client.Kind == reach.NamedPrincipal {
 		v.category = unused
 		return

@@ -40,9 +40,13 @@ func (c *Comparison) checkOnlyAssumedProxies() {
 	if len(policies) > 0 && len(c.Head.Mesh.Views) > 0 && c.changesAuthorizationSettings() {
 		block(policies[0].Ref(), "A mesh setting for authorization changed, and the workloads that enforce this policy are not in the input.")
 	}
-	for _, snap := range []*snapshot.Snapshot{c.Head.Mesh.Snapshot, c.Base.Mesh.Snapshot} {
-		for i := range snap.Gateways {
-			block(snap.Gateways[i].Ref(), "This Gateway has no pods in the input, so its requests cannot be checked.")
+	canAffectGateways := slices.ContainsFunc(c.edits, func(edit result.Input) bool { return edit.Ref().Kind != "Sidecar" })
+	for _, m := range []*mesh.Mesh{c.Head.Mesh, c.Base.Mesh} {
+		snap := m.Snapshot
+		for _, gateway := range gatewaysOf(m) {
+			if canAffectGateways {
+				block(gateway, "This Gateway has no pods in the input, so its requests cannot be checked.")
+			}
 		}
 		for i := range c.edits {
 			ref := c.edits[i].Ref()
@@ -53,6 +57,21 @@ func (c *Comparison) checkOnlyAssumedProxies() {
 			}
 		}
 	}
+}
+
+// gatewaysOf returns the Istio Gateways of a mesh, and the Gateway API Gateways that istiod implements.
+func gatewaysOf(m *mesh.Mesh) (gateways []result.Ref) {
+	for i := range m.Snapshot.Gateways {
+		gateways = append(gateways, m.Snapshot.Gateways[i].Ref())
+	}
+	for _, view := range m.Views {
+		for _, gateway := range view.Gateways {
+			if gateway.Ref().Kind == snapshot.GatewayKind {
+				gateways = append(gateways, gateway.Ref())
+			}
+		}
+	}
+	return gateways
 }
 
 // isAddedOrRemoved reports whether one side has the manifest of a namespace, and the other side has nothing in it.

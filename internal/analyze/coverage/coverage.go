@@ -39,6 +39,8 @@ var rules = []func(*Comparison){
 	(*Comparison).checkMissingClusters,
 	(*Comparison).checkAmbient,
 	(*Comparison).checkHiddenProviders,
+	(*Comparison).checkExtensionHosts,
+	(*Comparison).checkHeadlessPorts,
 	(*Comparison).checkUnverifiable,
 	(*Comparison).checkTLSSecrets,
 	(*Comparison).checkOperatorHosts,
@@ -64,12 +66,37 @@ func Account(c *Comparison) {
 // warn reports an edit that can cause an outage, although no input could complete its analysis.
 func (c *Comparison) warn(object result.Ref, text string) {
 	c.gaps.Add(result.Gap{Kind: result.Assumed, Object: object, Text: text})
+	c.addWarning(object, text)
+}
+
+func (c *Comparison) addWarning(object result.Ref, text string) {
 	if !object.IsZero() {
 		text = fmt.Sprintf("%s %s/%s: %s", object.Kind, object.Namespace, object.Name, text)
 	}
 	isSame := func(w result.Warning) bool { return w.Source == object.Source && w.Text == text }
 	if !slices.ContainsFunc(c.Diff.Warnings, isSame) {
 		c.Diff.Warnings = append(c.Diff.Warnings, result.Warning{Source: object.Source, Text: text})
+	}
+}
+
+// workloadProxies yields one replica of each selected workload that has a proxy in both meshes.
+func (c *Comparison) workloadProxies(yield func(before, after *dataplane.Pod) bool) {
+	inBase := map[string]*dataplane.Pod{}
+	for _, pod := range c.Base.Pods() {
+		if pod.HasProxy() {
+			inBase[result.InCluster(workloadName(pod), pod.Cluster)] = pod
+		}
+	}
+	for _, pod := range c.Head.Pods() {
+		name := result.InCluster(workloadName(pod), pod.Cluster)
+		before := inBase[name]
+		if before == nil || !pod.HasProxy() || !c.Selects(pod) {
+			continue
+		}
+		delete(inBase, name)
+		if !yield(before, pod) {
+			return
+		}
 	}
 }
 

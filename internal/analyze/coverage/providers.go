@@ -20,12 +20,6 @@ func (c *Comparison) checkHiddenProviders() {
 	if !losesConfig && len(c.Head.Callouts()) == 0 {
 		return
 	}
-	before := map[string]*mesh.Proxy{}
-	for _, pod := range c.Base.Pods() {
-		if pod.HasProxy() {
-			before[result.InCluster(workloadName(pod), pod.Cluster)] = pod.Proxy()
-		}
-	}
 	scopers := map[*mesh.View]*scope.Scoper{}
 	scopeOf := func(p *mesh.Proxy) *scope.Scope {
 		if scopers[p.View] == nil {
@@ -33,13 +27,8 @@ func (c *Comparison) checkHiddenProviders() {
 		}
 		return scopers[p.View].For(p)
 	}
-	for _, pod := range c.Head.Pods() {
-		name := result.InCluster(workloadName(pod), pod.Cluster)
-		previous := before[name]
-		if previous == nil || !pod.HasProxy() || !c.Selects(pod) {
-			continue
-		}
-		delete(before, name) // one replica is enough
+	for before, pod := range c.workloadProxies {
+		previous := before.Proxy()
 		c.checkUndefinedCallouts(previous, pod.Proxy(), scopeOf)
 		uses := scope.UnknownProviders(pod.Proxy())
 		if len(uses) == 0 {

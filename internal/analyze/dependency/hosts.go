@@ -25,6 +25,7 @@ type Hosts struct {
 	headless     map[string][]*mesh.Service // by namespace
 	peers        sync.Map                   // the results of HeadlessPeers
 	routes       sync.Map                   // the results of RoutesMatching
+	extensions   sync.Map                   // the results of extensionHosts
 }
 
 // NewHosts indexes the hosts of a revision.

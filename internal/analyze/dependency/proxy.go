@@ -124,17 +124,41 @@ func (x *Hosts) envoyNeeds(c Client, kind mesh.ProxyKind, selects func(scope.Pol
 			}
 		}
 	}
-	for _, cfg := range x.View.EnvoyFilters {
-		if applies(scope.EnvoyFilterPolicy{EnvoyFilter: cfg.Spec}, cfg.Namespace) {
-			add("named by", cfg.Ref(), x.NamedByFilter(cfg, kind)...)
-		}
-	}
-	for _, cfg := range x.View.Policies.WasmPlugins {
-		if applies(cfg.Spec, cfg.Namespace) {
-			add("named by", cfg.Ref(), x.NamedIn(append(stringsIn(cfg.Spec.GetPluginConfig()), stringsIn(cfg.Spec.GetVmConfig())...)...)...)
+	for _, named := range x.extensionHosts(kind) {
+		if applies(named.Policy, named.Source.Namespace) {
+			add("named by", named.Source, named.Hosts...)
 		}
 	}
 	return list
+}
+
+// ExtensionHosts are the hosts that the settings of an EnvoyFilter or WasmPlugin name.
+type ExtensionHosts struct {
+	Source result.Ref
+	Policy scope.Policy // selects the proxies
+	Hosts  []string
+}
+
+// extensionHosts is NamedByExtensions for the index's own revision.
+func (x *Hosts) extensionHosts(kind mesh.ProxyKind) []ExtensionHosts {
+	list, isKnown := x.extensions.Load(kind)
+	if !isKnown {
+		list, _ = x.extensions.LoadOrStore(kind, x.NamedByExtensions(x.View, kind))
+	}
+	return list.([]ExtensionHosts)
+}
+
+// NamedByExtensions returns the hosts that the filters and plugins of a revision might call from one kind of proxy.
+// suggest keeps these hosts, and diff warns if a proxy loses one.
+func (x *Hosts) NamedByExtensions(view *mesh.View, kind mesh.ProxyKind) (list []ExtensionHosts) {
+	for _, cfg := range view.EnvoyFilters {
+		list = append(list, ExtensionHosts{cfg.Ref(), scope.EnvoyFilterPolicy{EnvoyFilter: cfg.Spec}, x.NamedByFilter(cfg, kind)})
+	}
+	for _, cfg := range view.Policies.WasmPlugins {
+		settings := append(stringsIn(cfg.Spec.GetPluginConfig()), stringsIn(cfg.Spec.GetVmConfig())...)
+		list = append(list, ExtensionHosts{cfg.Ref(), cfg.Spec, x.NamedIn(settings...)})
+	}
+	return slices.DeleteFunc(list, func(named ExtensionHosts) bool { return len(named.Hosts) == 0 })
 }
 
 // NamedByFilter returns the hosts that an EnvoyFilter's patches for one kind of proxy refer to.

@@ -45,6 +45,10 @@ func withoutAssumed(d *result.Diff) *result.Diff {
 
 // assumedObstacle explains why a condition that no real proxy matches might match for the workloads that the input lacks.
 func (c *Condition) assumedObstacle(d *result.Diff) string {
+	position := slices.IndexFunc(d.Gaps, func(gap result.Gap) bool { return gap.Code == unseen.PodListenersCode })
+	if position >= 0 && c.limitsGrowth() {
+		return subjectOf(&d.Gaps[position]) + d.Gaps[position].Text + " " + unseen.SupplyWorkloads
+	}
 	if d.Summary.AssumedSidecars == 0 {
 		return ""
 	}

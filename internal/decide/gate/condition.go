@@ -24,6 +24,7 @@ const (
 	findings
 	proxyMemory
 	totalConfig
+	proxySize
 )
 
 // Condition is one value of diff --fail-on.
@@ -31,6 +32,10 @@ type Condition struct {
 	text    string
 	subject subject
 	match   func(*result.Diff) string // why the condition matches, or empty if it does not
+}
+
+func (c *Condition) limitsGrowth() bool {
+	return c.subject == proxySize || c.subject == proxyMemory || c.subject == totalConfig
 }
 
 var namedConditions = []Condition{
@@ -104,7 +109,7 @@ func Parse(text string) (Condition, error) {
 			return ""
 		}}, nil
 	}
-	return Condition{text, proxyConfig, func(d *result.Diff) string {
+	return Condition{text, proxySize, func(d *result.Diff) string {
 		var most *result.DiffGroup
 		for i := range d.Groups {
 			if group := &d.Groups[i]; exceeds(group.Growth()) && (most == nil || group.Growth().Percent() > most.Growth().Percent()) {

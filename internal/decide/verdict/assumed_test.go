@@ -75,6 +75,25 @@ func TestAssumedWorkloads(t *testing.T) {
 		gatewayPlaintext = object("DestinationRule", "shop/api", "host: api.billing.svc.cluster.local",
 			"workloadSelector: {matchLabels: {istio: ingressgateway}}, trafficPolicy: {tls: {mode: DISABLE}}")
 	)
+	deny := func(namespace string) string {
+		return object("AuthorizationPolicy", "billing/deny", "selector: {matchLabels: {app: api}}, action: DENY",
+			"rules: [{from: [{source: {principals: [cluster.local/ns/"+namespace+"/sa/web]}}]}]")
+	}
+	const egressHost = "host: istio-egressgateway.istio-system.svc.cluster.local"
+	egressRule := object("DestinationRule", "istio-system/egress", egressHost, "subsets: [{name: cards}]")
+	viaEgress := object("ServiceEntry", "billing/cards", "hosts: [cards.example], resolution: DNS",
+		"ports: [{number: 80, name: http, protocol: HTTP}]") +
+		object("Gateway", "istio-system/egress", "selector: {istio: egressgateway}",
+			"servers: [{port: {number: 80, name: http, protocol: HTTP}, hosts: [cards.example]}]") +
+		object("VirtualService", "billing/cards", "hosts: [cards.example], gateways: [mesh, istio-system/egress]",
+			"http: [{match: [{gateways: [mesh]}], route: [{destination: {"+egressHost+", subset: cards}}]}, "+
+				"{route: [{destination: {host: cards.example}}]}]")
+	manualGateway := func(port int) string {
+		return object("Service", "edge/public-istio", "selector: {app: edge}, ports: [{name: http, port: 80}]") + strings.Replace(
+			object("Gateway", "edge/public", fmt.Sprintf("gatewayClassName: istio, listeners: [{name: http, port: %d, protocol: HTTP}]", port)),
+			"networking.istio.io", "gateway.networking.k8s.io", 1)
+	}
+	headlessHTTP := strings.Replace(headless, "name: tcp", "name: http", 1)
 	caller := func(address string) string {
 		return object("Deployment", "shop/web", "selector: {matchLabels: {app: web}}",
 			"template: {metadata: {labels: {app: web}}, spec: {containers: [{name: a, image: a, env: [{name: DB_HOST, value: '"+address+"'}]}]}}")
@@ -145,6 +164,12 @@ func TestAssumedWorkloads(t *testing.T) {
 		"namespace is added":        {narrow, "", meshtest.Namespaces("billing") + allowWeb, "lost", "passed"},
 		"injection is turned off":   {narrow, namespaces, disabled, "lost", "incomplete"},
 		"namespace without mesh":    {registryOnly + disabled, wide, narrow, "lost", "passed"},
+		"first Gateway":             {narrow + services, "", gateway + exposed, "lost", "passed"},
+		"first egress gateway":      {narrow, "", viaEgress + egressRule, "lost", "passed"},
+		"denial of a principal":     {server + wide, "", deny("shop"), "lost", "incomplete"},
+		"denial of a stranger":      {server + wide, "", deny("elsewhere"), "lost", "passed"},
+		"listener for each pod":     {wide, headlessHTTP, headless, "istiod>1%", "incomplete"},
+		"one listener for all pods": {wide + web, headless, headlessHTTP, "bytes>1MB", "passed"},
 		"namespace is removed":      {registryOnly, meshtest.Namespaces("billing") + entry("."), "", "lost", "passed"},
 	} {
 		for suffix, rest := range map[string]string{"": "", ", beside an application": unrelatedApplication} {
@@ -162,11 +187,12 @@ func TestAssumedWorkloads(t *testing.T) {
 		return strings.Replace(allowWeb, "cluster.local", "old.example", 1) + meshtest.MeshConfig("trustDomain: "+name)
 	}
 	for name, c := range map[string]struct{ base, head, failOn string }{
-		"Gateway without pods": {narrow, narrow + gateway, "lost"},
-		"total size":           {narrow, wide, "istiod>1MB"},
-		"memory":               {narrow, wide, "memory>50%"},
-		"mesh-wide Sidecar":    {registryOnly + inRoot(imports("'*/*'")), registryOnly + inRoot(narrow), "lost"},
-		"trust domain":         {inDomain("old.example"), inDomain("new.example"), "lost"},
+		"Gateway API without pods": {narrow + manualGateway(80), narrow + manualGateway(81), "lost"},
+		"egress subset is deleted": {viaEgress + egressRule, viaEgress, "lost"},
+		"total size":               {narrow, wide, "istiod>1MB"},
+		"memory":                   {narrow, wide, "memory>50%"},
+		"mesh-wide Sidecar":        {registryOnly + inRoot(imports("'*/*'")), registryOnly + inRoot(narrow), "lost"},
+		"trust domain":             {inDomain("old.example"), inDomain("new.example"), "lost"},
 	} {
 		checkSummary(t, name, string(compareTexts(t, c.base, c.head, c.failOn).Result), "incomplete")
 	}
@@ -208,4 +234,33 @@ func BenchmarkWithoutWorkloads(b *testing.B) {
 		}
 	}
 	b.ReportMetric(float64(elapsed[0])/float64(elapsed[1]), "without/with")
+}
+
+// BenchmarkPrivateHostsWithoutWorkloads reports how the time of diff grows from 500 to 1,000 namespaces. Run it with -cpu 1.
+func BenchmarkPrivateHostsWithoutWorkloads(b *testing.B) {
+	b.Chdir(b.TempDir())
+	entry := func(name, host string) string {
+		return meshtest.Object("ServiceEntry", name, "hosts: ["+host+"], exportTo: [.], resolution: DNS",
+			"ports: [{number: 443, name: tls, protocol: TLS}]")
+	}
+	for name, added := range map[string]string{
+		"entry":   entry("team1/new", "new.example"),
+		"sidecar": meshtest.Object("Sidecar", "team1/default", "egress: [{hosts: [./*]}]"),
+	} {
+		b.Run(name, func(b *testing.B) {
+			var elapsed [2]time.Duration
+			for b.Loop() {
+				for i, namespaces := range []int{500, 1000} {
+					var base strings.Builder
+					for team := range namespaces {
+						base.WriteString(entry(fmt.Sprintf("team%d/vendor", team), fmt.Sprintf("team%d.partner.example", team)))
+					}
+					start := time.Now()
+					compareTexts(b, base.String(), base.String()+added, "lost")
+					elapsed[i] += time.Since(start)
+				}
+			}
+			b.ReportMetric(float64(elapsed[1])/float64(elapsed[0]), "1000/500")
+		})
+	}
 }

@@ -157,6 +157,9 @@ func (o Options) predict(base, head *input.Mesh) (before, after side, err error)
 		default:
 			computed, err = audit.Compute(m.Snapshot, options)
 		}
+		if err == nil {
+			err = omitAssumedServers(computed, o.Select)
+		}
 		if err != nil {
 			return before, after, err
 		}

@@ -3,8 +3,10 @@ package idle
 import (
 	"slices"
 
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	injectionlabels "github.com/mesh-audit/mesh-audit/internal/shared/injection"
 )
@@ -44,6 +46,32 @@ func Uncounted(s *snapshot.Snapshot, customResources []snapshot.Key) (list []res
 			list = append(list, result.Uncounted{Object: w.Ref(), Reason: result.NodesUnknown})
 		case len(pods) == 0 && w.Replicas == 0 && inMesh[w.Namespace] && isScalable:
 			list = append(list, result.Uncounted{Object: w.Definition(), Reason: result.NoReplicas})
+		}
+	}
+	return list
+}
+
+// HasPodListeners reports whether sidecars get a listener for each pod of a Kubernetes Service on one of its ports (HL-1).
+func HasPodListeners(svc *mesh.Service, port mesh.Port) bool {
+	return svc.Kubernetes && svc.Headless() && (port.Protocol.IsTCP() || port.Protocol.IsAuto())
+}
+
+// HeadlessWithoutPods lists the headless TCP Services in manifests whose pods are missing, because each pod adds listeners.
+func HeadlessWithoutPods(m *mesh.Mesh) (list []result.Uncounted) {
+	if m.Snapshot.Running() {
+		return nil
+	}
+	for _, view := range m.Views {
+		for _, svc := range view.Services {
+			if len(svc.Selector) == 0 || !slices.ContainsFunc(svc.Ports, func(port mesh.Port) bool { return HasPodListeners(svc, port) }) {
+				continue
+			}
+			_, hasPlaceholder := inventory.AssumedBackend(m.Snapshot, svc.Host)
+			lacksPods := hasPlaceholder || len(view.Endpoints.Of(svc.Host, svc.Namespace)) == 0
+			uncounted := result.Uncounted{Object: svc.Ref, Reason: result.HeadlessPods}
+			if lacksPods && !slices.Contains(list, uncounted) {
+				list = append(list, uncounted)
+			}
 		}
 	}
 	return list

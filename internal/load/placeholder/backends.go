@@ -27,6 +27,8 @@ type backend struct {
 	service *corev1.Service   // set if only the pods are missing
 	owners  []release.Release // the unrendered releases that may create it
 
+	isOnlyInComparison bool // see unseen.ComparisonLabel
+
 	defaultPort int32                           // set if nothing names a port
 	subsets     []string                        // that routes name, if no DestinationRule in the input is for the Service
 	newRules    []*networkingv1.DestinationRule // that the change adds for those subsets
@@ -67,8 +69,8 @@ func (x *index) unknownBackends(otherRepositories bool) []*backend {
 func (x *index) unknownBackend(r reference, otherRepositories bool) *backend {
 	namespace, name := r.service.Namespace, r.service.Name
 	b := &backend{key: r.service, route: r.from, ports: map[int32]string{}, owners: x.owners(r.service)}
-	if x.endpoints[r.service] || x.entryHosts[name+"."+namespace+".svc."+x.control.domain] ||
-		!otherRepositories && !x.inventory.Managed(namespace) && len(b.owners) == 0 {
+	b.isOnlyInComparison = !x.inventory.Managed(namespace) && len(b.owners) == 0
+	if x.endpoints[r.service] || x.entryHosts[name+"."+namespace+".svc."+x.control.domain] || b.isOnlyInComparison && !otherRepositories {
 		return nil
 	}
 	answer := x.inventory.Object(r.service)
@@ -157,6 +159,11 @@ func (x *index) backendsFor(backends []*backend) []assumption {
 		for _, rule := range append(x.rulesFor(b), b.newRules...) {
 			for _, subset := range rule.Spec.GetSubsets() {
 				objects = append(objects, endpoint(service, service.Name+"."+subset.GetName(), subset.GetLabels()))
+			}
+		}
+		for _, obj := range objects {
+			if entry, isEndpoint := obj.(*networkingv1.WorkloadEntry); isEndpoint && b.isOnlyInComparison {
+				entry.Labels[unseen.ComparisonLabel] = "true"
 			}
 		}
 		creator := "a Kubernetes operator or a manifest outside the input"

@@ -41,6 +41,7 @@ type index struct {
 	entryHosts  map[string]bool
 	rules       map[snapshot.Key][]*networkingv1.DestinationRule // by Service
 	gateways    []gateway
+	assumedGateways []gatewayWorkload
 	policies    []policy
 	unrendered  []release.Release
 	inventory   *inventory.Inventory

@@ -43,7 +43,7 @@ func Add(in Input) {
 		if in.AssumeGateways {
 			gateways = x.assumeGateways()
 		}
-		x.add(gateways, x.gatewayWorkloads(nil), x.backendsFor(x.unknownBackends(false)), x.meshConfig(x, x.providers))
+		x.add(gateways, x.gatewayWorkloads(), x.backendsFor(x.unknownBackends(false)), x.meshConfig(x, x.providers))
 	}
 }
 
@@ -54,7 +54,7 @@ func AddToBase(in Input) {
 		x.addPortHints(in.Change)
 		inferPorts(x)
 		gateways := x.assumeGateways()
-		x.add(gateways, x.gatewayWorkloads(nil), x.backendsFor(x.unknownBackends(true)), x.meshConfig(x, x.providers))
+		x.add(gateways, x.gatewayWorkloads(), x.backendsFor(x.unknownBackends(true)), x.meshConfig(x, x.providers))
 	}
 }
 
@@ -74,7 +74,7 @@ func AddToPair(base, head Input) {
 	}
 	before.dropGatewaysWithoutPods(assumedServed)
 	gateways := before.assumeGateways()
-	workloads := before.gatewayWorkloads(after.gateways)
+	workloads := gatewayWorkloadsOfPair(before, after)
 	before.addPortHints(head.Files)
 	backends := before.unknownBackends(true)
 	kept := after.withChangedUse(before, after.keptBackends(before, backends))

@@ -27,11 +27,10 @@ type servers struct {
 	inHead []*backend // the change adds their Services
 }
 
-// unknownServers returns the Services without pods, the hosts that resources for sidecars name, and one Service for each
-// namespace without any. clients has the namespaces of the assumed sidecars.
-func (r revisions) unknownServers(clients sets.Set[string], observed []Observed) (out servers) {
-	base, head := r[0], r[1]
-	named := slices.Concat(base.hosts, head.hosts, base.observedReferences(head.index, observed, clients.Has))
+// unknownServers returns the Services without pods, the hosts that resources for sidecars name, and the observed hosts.
+func (r revisions) unknownServers(observed []reference) (out servers) {
+	base, head := r[0], r[len(r)-1]
+	named := slices.Concat(base.hosts, head.hosts, observed)
 	for i := range head.snap.Services {
 		if svc := &head.snap.Services[i]; !svc.Placeholder() {
 			named = append(named, reference{from: svc.Ref(), service: svc.Key()})
@@ -68,7 +67,6 @@ func (r revisions) unknownServers(clients sets.Set[string], observed []Observed)
 			b.newRules = head.rulesFor(b)
 		}
 	}
-	out.inBoth = append(out.inBoth, r.anyServices(clients)...)
 	return out
 }
 
@@ -115,7 +113,7 @@ func (r revisions) serverObjects(backends []*backend) (objects []load.Object) {
 			switch o := obj.(type) {
 			case *corev1.Service:
 				o.Spec.ClusterIP = address("Service " + o.Namespace + "/" + o.Name)
-				if inHead := snapshot.Find(r[1].snap.Services, keyOf(o)); inHead != nil {
+				if inHead := snapshot.Find(r[len(r)-1].snap.Services, keyOf(o)); inHead != nil {
 					inHead.Spec.DeepCopyInto(&o.Spec)
 				}
 			case *networkingv1.WorkloadEntry:

@@ -19,6 +19,16 @@ func AddSidecars(m Revision, mode Injection) *snapshot.Snapshot {
 	return withAssumed(m.Snapshot, pods[0], nil)
 }
 
+// AddSidecarsAndServers is like AddSidecars, but also assumes the servers that the mesh names.
+func AddSidecarsAndServers(m Revision, mode Injection) *snapshot.Snapshot {
+	r := revisions{indexRevision(&m)}
+	pods, _ := r.assumeSidecars(mode)
+	if len(pods[0]) == 0 {
+		return m.Snapshot
+	}
+	return withAssumed(m.Snapshot, pods[0], r.serverObjects(r.unknownServers(nil).inBoth))
+}
+
 // AddWorkloads returns both meshes of a comparison with the same assumed sidecars, and with servers for them to call.
 // The head gets a gap for each change whose effect depends on the pods of those servers.
 func AddWorkloads(base, head Revision, mode Injection, observed []Observed) (newBase, newHead *snapshot.Snapshot) {
@@ -30,7 +40,8 @@ func AddWorkloads(base, head Revision, mode Injection, observed []Observed) (new
 	}
 	var assumed servers
 	if clients.Len() > 0 {
-		assumed = r.unknownServers(clients, observed)
+		assumed = r.unknownServers(r[0].observedReferences(r[1].index, observed, clients.Has))
+		assumed.inBoth = append(assumed.inBoth, r.anyServices(clients)...)
 		gaps = append(gaps, r.serverPolicyGaps(assumed.inBoth, clients)...)
 	}
 	newBase = withAssumed(base.Snapshot, pods[0], r.serverObjects(slices.Concat(assumed.inBoth, assumed.inBase)))

@@ -36,16 +36,36 @@ type gatewayWorkload struct {
 }
 
 // gatewayWorkloads returns a Deployment and Service for each Gateway selector that matches no workload.
-// The Service also has the ports of the other revision's Gateways, so that it is the same in both revisions.
-func (x *index) gatewayWorkloads(otherRevision []gateway) []assumption {
+func (x *index) gatewayWorkloads() []assumption {
+	return x.assumeGatewayPods(x.gateways, []*index{x})
+}
+
+// gatewayWorkloadsOfPair is like gatewayWorkloads, for both revisions of a comparison. It covers the Gateways of the base,
+// and those that the change adds. A Gateway whose selector changes gets no new pods, because the edit might be a mistake.
+func gatewayWorkloadsOfPair(before, after *index) []assumption {
+	both := []*index{before, after}
+	added := slices.DeleteFunc(slices.Clone(after.gateways), func(g gateway) bool {
+		isInBase := before.defined[inventory.KeyOf(g.ref)]
+		return isInBase || g.ref.Kind != "Gateway" || matchesAny(before.proxyLabels, g.spec.GetSelector())
+	})
+	existing := before.assumeGatewayPods(before.gateways, both)
+	return append(existing, after.assumeGatewayPods(added, both)...)
+}
+
+// assumeGatewayPods returns the workloads for some Gateways of x, and records them in all revisions.
+// Their Services have the ports of all revisions, so that the revisions have the same Services.
+func (x *index) assumeGatewayPods(gateways []gateway, revisions []*index) (out []assumption) {
 	// The most specific selector comes first, because its workload can also serve the others.
-	slices.SortStableFunc(x.gateways, func(a, b gateway) int {
+	slices.SortStableFunc(gateways, func(a, b gateway) int {
 		return cmp.Or(len(b.spec.GetSelector())-len(a.spec.GetSelector()), compareRefs(a.ref, b.ref))
 	})
-	var out []assumption
-	var assumed []gatewayWorkload
+	var allGateways []gateway
+	for _, revision := range revisions {
+		allGateways = append(allGateways, revision.gateways...)
+	}
+	assumed := slices.Clone(x.assumedGateways)
 	checked := map[string]bool{"": true}
-	for _, g := range x.gateways {
+	for _, g := range gateways {
 		selector := g.spec.GetSelector()
 		id := labels.Set(selector).String()
 		if checked[id] {
@@ -57,21 +77,25 @@ func (x *index) gatewayWorkloads(otherRevision []gateway) []assumption {
 			continue
 		}
 		w := x.locate(g)
-		for stem, n := w.name, 2; x.nameTaken(w, assumed); n++ {
+		isTaken := func(revision *index) bool { return revision.nameTaken(w, assumed) }
+		for stem, n := w.name, 2; isTaken(revisions[0]) || isTaken(x); n++ {
 			w.name = fmt.Sprintf("%s-%d", stem, n)
 		}
 		assumed = append(assumed, w)
 		objects := []runtime.Object{w.deployment()}
 		if x.gatewayService(selector) == nil {
-			objects = append(objects, w.service(slices.Concat(x.gateways, otherRevision)))
+			objects = append(objects, w.service(allGateways))
 		}
 		out = append(out, assume(g.ref, objects,
 			"No gateway workload in the input has the labels %s.%s The analysis assumes a gateway Deployment %s/%s with service account %s.",
 			id, x.otherGateways(), w.namespace, w.name, w.account))
 	}
-	for _, w := range assumed { // routes to an egress gateway need no backend placeholder
-		x.podLabels[w.namespace] = append(x.podLabels[w.namespace], w.labels)
-		x.endpoints[serviceKey(w.namespace, w.name)] = true
+	for _, w := range assumed[len(x.assumedGateways):] {
+		for _, revision := range revisions { // routes to an egress gateway need no backend placeholder
+			revision.assumedGateways = append(revision.assumedGateways, w)
+			revision.podLabels[w.namespace] = append(revision.podLabels[w.namespace], w.labels)
+			revision.endpoints[serviceKey(w.namespace, w.name)] = true
+		}
 	}
 	return out
 }

@@ -29,10 +29,15 @@ const (
 	ForAnnotation = "mesh-audit/assumed-for"
 	// ServerLabel marks an endpoint that is assumed only so that sidecars have a destination. No route of the base shows that it exists.
 	ServerLabel = "mesh-audit/assumed-server"
+	// ComparisonLabel marks the endpoint of a route's backend that only a comparison assumes, because another repository might define it.
+	ComparisonLabel = "mesh-audit/assumed-for-comparison"
 )
 
 // RequestsCode marks the gap for requests that get worse only for an assumed sidecar or server.
 const RequestsCode result.GapCode = "assumed-workloads"
+
+// PodListenersCode marks the gap for a port that starts to need a listener for each of some pods that the input lacks.
+const PodListenersCode result.GapCode = "headless-pods-missing"
 
 // SupplyWorkloads is the next step if a result depends on assumed workloads.
 const SupplyWorkloads = "To check the real workloads, use --on with a cluster or its snapshot, or add their manifests with -f."

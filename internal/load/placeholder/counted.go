@@ -1,0 +1,38 @@
+package placeholder
+
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	networking "istio.io/api/networking/v1alpha3"
+
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
+)
+
+// Counted returns one side of a comparison without the servers that only the comparison assumes, and without assumed sidecars.
+// Its proxies have the sizes that the scope command reports. Counted returns s itself if there are no such servers.
+func Counted(s *snapshot.Snapshot) *snapshot.Snapshot {
+	isUncounted := func(entry snapshot.Config[*networking.WorkloadEntry]) bool {
+		return entry.Placeholder() && entry.Labels[unseen.ServerLabel]+entry.Labels[unseen.ComparisonLabel] != ""
+	}
+	servers := map[snapshot.Key]bool{}
+	for _, entry := range s.WorkloadEntries {
+		if isUncounted(entry) {
+			servers[serviceKey(entry.Namespace, entry.Name)] = true
+		}
+	}
+	if len(servers) == 0 {
+		return s
+	}
+	out := *s
+	out.WorkloadEntries = slices.DeleteFunc(slices.Clone(s.WorkloadEntries), isUncounted)
+	out.Services = slices.DeleteFunc(slices.Clone(s.Services), func(svc snapshot.Config[*corev1.ServiceSpec]) bool {
+		return svc.Placeholder() && servers[svc.Key()]
+	})
+	out.Slices = slices.DeleteFunc(slices.Clone(s.Slices), func(slice snapshot.EndpointSlice) bool {
+		return slice.Placeholder() && servers[serviceKey(slice.Namespace, slice.Service)]
+	})
+	out.Pods = slices.DeleteFunc(slices.Clone(s.Pods), func(pod snapshot.Pod) bool { return unseen.IsSidecar(&pod) })
+	return &out
+}
