@@ -8,89 +8,97 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/diff"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/predict/wds"
+	"github.com/mesh-audit/mesh-audit/internal/shared/hostxds"
 )
 
-// HostCost returns the configuration that the selected proxies receive for a service, by its full hostname.
-// It returns nil if none of them receives the service. It requires a Computation from Compute, without Options.Sizes.
+// HostCost returns the configuration that the selected proxies receive for a host, by its full name.
+// It returns nil if none of them receives any. It requires a Computation from Compute, without Options.Sizes.
+// If the computation is Brief without Parts, HostCost predicts the mesh again.
 func (c *Computation) HostCost(host string) *result.HostCost {
-	a, out := c.Audit, &result.HostCost{}
-	var services []int // several namespaces can define a host
-	for i := range a.Services {
-		if a.Services[i].Host == host && !a.Services[i].Ref.IsZero() && a.Services[i].Proxies > 0 {
-			services = append(services, i)
-		}
-	}
-	if len(services) == 0 {
-		return nil
-	}
-	rows, isHost := map[result.HostReceivers]int{}, func(r *result.Resource) bool { return r.Service == host }
-	for usage := range c.Usage() {
-		var total int64
-		for _, i := range services {
-			total += usage.Bytes[i]
-		}
+	a, out := c.auditWithParts(), &result.HostCost{}
+	reader := hostxds.NewReader(a, host)
+	rows := map[result.HostReceivers]int{}
+	for i := range a.Groups {
+		g := &a.Groups[i]
+		config := reader.Of(g)
+		total := config.Total() * int64(g.Proxies)
 		if total == 0 {
 			continue
 		}
-		p := a.Find(usage.Example.Namespace, usage.Example.QualifiedName())
-		lists := &a.ScopeByID(a.GroupByID(p.Group).Scope).Resources
-		row := result.HostReceivers{Namespace: p.Namespace, Kind: p.Kind, Sidecar: usage.Sidecar, Reason: "a route names the host"}
-		if len(lists.WDS) > 0 {
-			row.Reason = "receives every workload (WDS)"
-			out.PushBytes += int64(usage.Proxies) * workloadBytes(lists.WDS, host)
+		if workload := slices.IndexFunc(config.Resources.WDS, hostxds.IsWorkload); workload >= 0 {
+			out.PushBytes += int64(g.Proxies) * config.Resources.WDS[workload].Bytes
 		}
-		if i := slices.IndexFunc(lists.CDS, isHost); i >= 0 {
-			cluster := lists.CDS[i]
-			if row.Reason = importReason(a.Reasons[cluster.Because[0]]); strings.HasSuffix(cluster.Parts[0].Type, "_DNS") {
-				out.DNSProxies += usage.Proxies
-			}
+		if slices.ContainsFunc(config.Resources.CDS, pollsDNS) {
+			out.DNSProxies += g.Proxies
 		}
+		row := result.HostReceivers{Namespace: g.Namespace, Kind: g.Kind, Sidecar: a.ScopeByID(g.Scope).By, Reason: receiverReason(a, config)}
 		if _, found := rows[row]; !found {
 			rows[row] = len(out.Receivers)
 			out.Receivers = append(out.Receivers, row)
 		}
-		sum := &out.Receivers[rows[row]]
-		sum.Proxies, sum.Total, out.Total = sum.Proxies+usage.Proxies, sum.Total+total, out.Total+total
+		out.Receivers[rows[row]].Proxies += g.Proxies
+		out.Receivers[rows[row]].Total += total
+		out.Total += total
+	}
+	if out.Total == 0 {
+		return nil
 	}
 	slices.SortStableFunc(out.Receivers, func(x, y result.HostReceivers) int { return cmp.Compare(y.Total, x.Total) })
-	if s := a.Services[services[0]]; s.Addresses > 0 && out.DNSProxies == 0 {
-		for _, view := range c.mesh.Views {
-			if svc := view.Service(host, s.Namespace); svc != nil {
-				s.HTTP = onlyHTTP(svc)
-				out.Headless = svc.Kubernetes && s.Headless && (!s.HTTP || view.Behaviours.Push.UnrelatedKindsResendEndpoints)
-			}
-		}
-		out.PushBytes += diff.EndpointPush(a, &s)
+	if out.DNSProxies == 0 {
+		c.addEndpointPush(out, host)
 	}
 	return out
 }
 
-// AddHostCosts sets a report's Cost to the result of HostCost, and sets the sizes for its assumed sidecars.
-func (c *Computation) AddHostCosts(h *result.HostReport) {
-	h.Cost = c.HostCost(h.Host)
-	for i := range h.Assumed {
-		group := &h.Assumed[i]
-		namespace, name, _ := strings.Cut(group.Proxies[0], "/")
-		p := c.Audit.Find(namespace, name)
-		if p == nil || !group.Knows {
-			continue
-		}
-		resources := c.Audit.Resolve(c.Audit.GroupByID(p.Group))
-		for _, xdsType := range result.CommonTypes {
-			for _, r := range *resources.Of(xdsType) {
-				group.Bytes += divide(xdsType, p.Kind, r)[account{host: h.Host}]
-			}
+// auditWithParts returns an audit that has the virtual hosts of sidecars.
+func (c *Computation) auditWithParts() *result.Audit {
+	o := c.options
+	if !o.Brief || o.Parts {
+		return c.Audit
+	}
+	r := newRun(c.mesh, Options{Select: o.Select, WithZtunnels: o.WithZtunnels, Brief: true, Parts: true, SharedRoutes: true}, nil)
+	_, _ = r.all() // only the listing of objects can fail, and a brief run lists none
+	return r.out
+}
+
+func pollsDNS(cluster *result.Resource) bool {
+	return len(cluster.Parts) > 0 && strings.HasSuffix(cluster.Parts[0].Type, "_DNS")
+}
+
+// addEndpointPush adds what istiod sends to Envoy proxies when one endpoint of a host changes.
+func (c *Computation) addEndpointPush(cost *result.HostCost, host string) {
+	isReceived := func(s result.Service) bool { return s.Host == host && !s.Ref.IsZero() && s.Proxies > 0 }
+	position := slices.IndexFunc(c.Audit.Services, isReceived)
+	if position < 0 || c.Audit.Services[position].Addresses == 0 {
+		return
+	}
+	s := c.Audit.Services[position]
+	for _, view := range c.mesh.Views {
+		if svc := view.Service(host, s.Namespace); svc != nil {
+			s.HTTP = onlyHTTP(svc)
+			cost.Headless = svc.Kubernetes && s.Headless && (!s.HTTP || view.Behaviours.Push.UnrelatedKindsResendEndpoints)
 		}
 	}
+	cost.PushBytes += diff.EndpointPush(c.Audit, &s)
 }
+
+// AddHostCosts sets a report's Cost to the result of HostCost.
+func (c *Computation) AddHostCosts(h *result.HostReport) { h.Cost = c.HostCost(h.Host) }
 
 func onlyHTTP(svc *mesh.Service) bool {
 	return !slices.ContainsFunc(svc.Ports, func(p mesh.Port) bool { return !p.Protocol.IsHTTP() })
 }
 
-// importReason shortens the reason that a proxy receives a service, for a table.
-func importReason(r result.Reason) string {
+// receiverReason returns a short form of the reason that a proxy receives a host.
+func receiverReason(a *result.Audit, config *hostxds.Config) string {
+	clusters := config.Resources.CDS
+	if len(clusters) == 0 || len(clusters[0].Because) == 0 {
+		if len(config.Resources.WDS) > 0 {
+			return "receives every workload (WDS)"
+		}
+		return "a route names the host"
+	}
+	r := a.Reasons[clusters[0].Because[0]]
 	switch {
 	case r.Rule == "SC-2":
 		return "no Sidecar"
@@ -100,15 +108,4 @@ func importReason(r result.Reason) string {
 		return "Sidecar " + r.Object.Namespace + "/" + r.Object.Name + ": " + r.Text
 	}
 	return r.Text
-}
-
-// workloadBytes returns the size of one of a service's workloads.
-func workloadBytes(list []*result.Resource, host string) int64 {
-	for _, r := range list {
-		w, ok := r.Message.(*wds.Workload)
-		if ok && slices.ContainsFunc(w.Services, func(s wds.ServicePorts) bool { return s.Service.Hostname == host }) {
-			return r.Bytes
-		}
-	}
-	return 0
 }

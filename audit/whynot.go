@@ -20,6 +20,8 @@ type Absence struct {
 
 // WhyNot says why a proxy, by the names of its pod, is sent nothing for a host.
 // If the mesh has several clusters, the pod's name must end in @CLUSTER.
+//
+// Deprecated: WhyNot checks only the proxy's scope. Use explain.Host, which reads the predicted configuration.
 func WhyNot(snap *snapshot.Snapshot, namespace, pod, host string) Absence {
 	for _, view := range mesh.New(snap).Views {
 		i := slices.IndexFunc(view.Proxies, func(p *mesh.Proxy) bool { return p.Namespace == namespace && p.QualifiedName() == pod })

@@ -216,6 +216,9 @@ func (o *explainOptions) run(ctx context.Context, g *global, arguments []string)
 	if err != nil {
 		return err
 	}
+	if o.host != "" {
+		in.Snapshot = in.WithAssumedServers()
+	}
 	m := audit.Open(in.Snapshot)
 	for _, place := range o.down {
 		snap := dataplane.New(m).WithOutage(place)
@@ -225,15 +228,10 @@ func (o *explainOptions) run(ctx context.Context, g *global, arguments []string)
 		m = audit.Open(snap)
 		g.notef("note: %s is assumed to be down, so its endpoints are removed.", place)
 	}
-	if o.host != "" && o.output != "json" && o.output != "yaml" {
-		in.Snapshot = m.Snapshot
-		return hostQuestion{hosts: []string{o.host}, table: g.scopeTableOptions(&o.input, o.all, in.Snapshot)}.answer(g, in)
-	}
 	if o.host != "" {
-		for _, gap := range gate.Blocking(in.Snapshot.AllGaps()) {
-			sayGap(g, gap)
-		}
-		return o.runHost(g, m, gate.Mesh(false, in.Diagnostics, in.Snapshot.AllGaps()))
+		in.Snapshot = m.Snapshot
+		question := hostQuestion{hosts: []string{o.host}, output: o.output, table: g.scopeTableOptions(&o.input, o.all, in.Snapshot)}
+		return question.answer(g, in)
 	}
 	if o.namesTypeAndName(m, arguments) {
 		arguments = []string{arguments[0] + "/" + arguments[1]}
@@ -331,38 +329,6 @@ func (o *explainOptions) print(g *global, document any, text func() error) error
 		return unreadError(fmt.Errorf("cannot write the explanation: %w", err))
 	}
 	return nil
-}
-
-// findHost resolves the value of --host.
-func findHost(g *global, m *audit.Mesh, host string) (*result.HostReport, error) {
-	bare, _, _ := strings.Cut(host, ":")
-	names := []string{host, qualifiedHost(m, host, g.namespaceOfService(m.Snapshot, bare))}
-	if namespace, name, found := strings.Cut(host, "/"); found && !strings.ContainsAny(namespace, ".:") {
-		names = slices.Insert(names, 0, name+"."+namespace)
-	}
-	for _, name := range names {
-		if h := explain.Host(m, name); h != nil {
-			h.Context = g.context
-			return h, nil
-		}
-	}
-	text := "the mesh has no host " + host + ": no Service, ServiceEntry or VirtualService defines it"
-	if alike := audit.Alike(m, host); len(alike) > 0 {
-		text += ". Did you mean " + strings.Join(alike[:min(len(alike), 3)], " or ") + "?"
-	}
-	return nil, usageError("%s", text)
-}
-
-// runHost prints the JSON or YAML form of the host report, which has no sizes.
-func (o *explainOptions) runHost(g *global, m *audit.Mesh, outcome result.GateResult) error {
-	h, err := findHost(g, m, o.host)
-	if err != nil {
-		return err
-	}
-	if err := o.print(g, h, nil); err != nil {
-		return err
-	}
-	return exitFor(outcome)
 }
 
 // qualifiedHost expands a URL, HOST:PORT or Service name. Without a namespace, the name must be unique in the mesh.

@@ -249,6 +249,9 @@ func (o *scopeOptions) run(ctx context.Context, g *global) error {
 	if o.output == "envoy" {
 		return o.dump(g, in)
 	}
+	if o.host != "" {
+		in.Snapshot = in.WithAssumedServers()
+	}
 	if o.host != "" && !o.selection.narrowed() {
 		question := hostQuestion{hosts: []string{o.host}, selected: o.selection.Selection, output: o.output, seen: o.seen}
 		question.table = o.tableOptions(g, in.Snapshot)
@@ -313,6 +316,7 @@ func (o *scopeOptions) report(g *global, in *input.Mesh) error {
 	a.Diagnostics, a.Context = in.Diagnostics, g.context
 	if !o.selection.narrowed() {
 		a.Uncounted = idle.Uncounted(in.Snapshot, o.customResources)
+		a.Uncounted = append(a.Uncounted, idle.HeadlessWithoutPods(computed.Mesh())...)
 	}
 	if o.seen != nil && o.host == "" {
 		a.Usage = dependency.New(computed.Mesh(), o.seen).Usage(a)

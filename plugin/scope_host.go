@@ -1,6 +1,7 @@
 package plugin
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -12,7 +13,9 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/hostreport"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
@@ -60,17 +63,18 @@ func (o *scopeOptions) reportNamedHosts(g *global, in *input.Mesh, notFound erro
 	if len(hosts) == 0 || o.host != "" {
 		return notFound
 	}
-	_, err = findHost(g, audit.Open(in.Snapshot), hosts[0])
-	if err != nil && hosts[0] == o.selection.asked {
-		return notFound
+	in.Snapshot = in.WithAssumedServers()
+	// -n has located the resource, whose receivers can be in any namespace.
+	selected := audit.Selection{Labels: o.selection.Labels}
+	question := hostQuestion{hosts: hosts, selected: selected, output: o.output, seen: o.seen, table: o.tableOptions(g, in.Snapshot)}
+	if hosts[0] == o.selection.asked {
+		question.notFound = notFound
 	}
 	hasProxyFlags := o.xdsType != "" || o.by != "proxy" || o.resources || o.server.target != "" || o.output == "html" || o.output == "name"
 	if hasProxyFlags || len(hosts) > 1 && (o.output == "json" || o.output == "yaml") {
-		return usageError("%s is not a proxy. Use --host with %s", o.selection.asked, strings.Join(hosts, " or "))
+		question.misuse = usageError("%s is not a proxy. Use --host with %s", o.selection.asked, strings.Join(hosts, " or "))
 	}
-	// -n has located the resource, whose receivers can be in any namespace.
-	selected := audit.Selection{Labels: o.selection.Labels}
-	return hostQuestion{hosts: hosts, selected: selected, output: o.output, seen: o.seen, table: o.tableOptions(g, in.Snapshot)}.answer(g, in)
+	return question.answer(g, in)
 }
 
 // hostQuestion asks which proxies receive some hosts, and why.
@@ -80,15 +84,17 @@ type hostQuestion struct {
 	output   string
 	seen     *traffic.Seen // can be nil
 	table    report.ScopeOptions
+	notFound error // replaces the error for an unknown host; can be nil
+	misuse   error // replaces the report of a known host; can be nil
 }
 
 func (q hostQuestion) answer(g *global, in *input.Mesh) error {
 	write, isData := map[string]func(io.Writer, any) error{"json": report.DocumentJSON, "yaml": report.DocumentYAML}[q.output]
 	bar := g.newProgress()
-	computed, err := audit.Compute(in.Snapshot, audit.Options{
-		Select: q.selected, Costs: !isData, Brief: true, BriefReasons: true,
-		Progress: func(done, total int) { bar.printf("computing configuration: %d of %d proxies", done, total) },
-	})
+	options := hostreport.Options(q.selected)
+	options.Costs = !isData
+	options.Progress = func(done, total int) { bar.printf("computing configuration: %d of %d proxies", done, total) }
+	computed, err := audit.Compute(in.Snapshot, options)
 	bar.done()
 	if err != nil {
 		return unreadError(err)
@@ -97,12 +103,18 @@ func (q hostQuestion) answer(g *global, in *input.Mesh) error {
 	a.Diagnostics = in.Diagnostics
 	dependencies := dependency.New(computed.Mesh(), q.seen)
 	var reports []*result.HostReport
-	for _, host := range q.hosts {
-		h, err := findHost(g, computed.Mesh(), host)
-		if err != nil {
-			return err
+	reporter := hostreport.New(computed)
+	for _, name := range q.hosts {
+		bare, _, _ := strings.Cut(name, ":")
+		host, found := reporter.Find(spellingsOf(computed.Mesh(), name, g.namespaceOfService(in.Snapshot, bare))...)
+		if !found {
+			return cmp.Or(q.notFound, usageError("the mesh has no host %s", unknownHostText(computed.Mesh(), name)))
 		}
-		computed.AddHostCosts(h)
+		if q.misuse != nil {
+			return q.misuse
+		}
+		h := reporter.Report(host)
+		h.Context = g.context
 		h.Need = dependencies.HostNeed(h)
 		reports = append(reports, h)
 	}
@@ -117,4 +129,35 @@ func (q hostQuestion) answer(g *global, in *input.Mesh) error {
 		return unreadError(fmt.Errorf("cannot write the report: %w", err))
 	}
 	return exitFor(gate.Mesh(false, a.Diagnostics, a.Gaps))
+}
+
+// selectHost limits the report of one proxy to the value of --host.
+func selectHost(options *report.ProxyOptions, computed *audit.Computation, p *result.Proxy, name string) {
+	m, reporter := computed.Mesh(), hostreport.New(computed)
+	host, found := reporter.Find(append(spellingsOf(m, name, p.Namespace), qualifiedHost(m, name, ""))...)
+	if !found {
+		options.Host = name
+		options.Absent = func() string { return textui.Sentence("the mesh has no host " + unknownHostText(m, name)) }
+		return
+	}
+	options.Host = host
+	options.Delivery = new(reporter.Of(p, host))
+}
+
+// spellingsOf returns what the value of --host can mean. The namespace, which can be empty, qualifies a short name.
+func spellingsOf(m *audit.Mesh, name, namespace string) []string {
+	spellings := []string{name, qualifiedHost(m, name, namespace)}
+	qualifier, service, isQualified := strings.Cut(name, "/")
+	if isQualified && !strings.ContainsAny(qualifier, ".:") {
+		spellings = slices.Insert(spellings, 0, service+"."+qualifier)
+	}
+	return spellings
+}
+
+func unknownHostText(m *audit.Mesh, name string) string {
+	text := name + ": no Service, ServiceEntry or route defines it"
+	if alike := audit.Alike(m, name); len(alike) > 0 {
+		text += ". Did you mean " + strings.Join(alike[:min(len(alike), 3)], " or ") + "?"
+	}
+	return text
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -70,10 +69,9 @@ func (o *scopeOptions) print(g *global, computed *audit.Computation, snap *snaps
 				o.selection.asked, len(a.Groups), a.Proxies[0].Name)
 		}
 		p := &a.Proxies[0]
-		o.host = fullHost(computed.Mesh(), o.host)
-		absent := func() string { return absence(audit.WhyNot(snap, p.Namespace, p.QualifiedName(), o.host), o.host) }
-		options := report.ProxyOptions{
-			Type: o.xdsType, Host: o.host, Absent: absent, Wide: table.Wide, All: o.all, Color: table.Color, Width: table.Width,
+		options := report.ProxyOptions{Type: o.xdsType, Wide: table.Wide, All: o.all, Color: table.Color, Width: table.Width}
+		if o.host != "" {
+			selectHost(&options, computed, p, o.host)
 		}
 		if o.xdsType+o.host == "" && !table.Wide && !o.all {
 			options.Summary = a.Costs
@@ -94,33 +92,6 @@ func printPodNames(out io.Writer, proxies []result.Proxy) error {
 		}
 	}
 	return nil
-}
-
-// fullHost expands NAME.NAMESPACE, and returns any other host unchanged.
-func fullHost(m *audit.Mesh, host string) string {
-	for _, view := range m.Views {
-		if full := host + ".svc." + view.Domain; len(view.ServicesByHost(host)) == 0 && len(view.ServicesByHost(full)) > 0 {
-			return full
-		}
-	}
-	return host
-}
-
-// absence words why a proxy is sent nothing for a host.
-func absence(why audit.Absence, host string) string {
-	switch {
-	case !why.Known && len(why.Alike) > 0:
-		return "The mesh has no host " + host + ". Did you mean " + strings.Join(why.Alike[:min(3, len(why.Alike))], " or ") + "?"
-	case !why.Known:
-		return "The mesh has no host " + host + ": no Service or ServiceEntry defines it."
-	case len(why.Reasons) == 0:
-		return "This host is visible to the proxy, but the proxy receives no xDS resources of the selected type for it."
-	}
-	texts := make([]string, 0, len(why.Reasons))
-	for _, r := range why.Reasons {
-		texts = append(texts, report.ReasonText(r))
-	}
-	return "Cause: " + strings.Join(texts, "; ") + "."
 }
 
 // sayUnread tells people, too, why the exit status will be 3.

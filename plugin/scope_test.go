@@ -77,7 +77,7 @@ func TestLargeReportsFitOneScreen(t *testing.T) {
 	}
 	write(t, "mesh.yaml", mesh.String())
 	for command, want := range map[string]string{
-		"scope": "400 Services in 40 namespaces", "scope team-1/app1": "400 of 400 services", "scope --host team-1/app1": "400 have no Sidecar",
+		"scope": "400 Services in 40 namespaces", "scope team-1/app1": "400 of 400 services", "scope --host team-1/app1": "sent to 400 of 400 proxies",
 		"access": "app0.team-30:80 +99", "access --only no-policy,no-proxy,plaintext": "100 services matching",
 	} {
 		_, out, errs := run(t, strings.Fields(command+" -f mesh.yaml")...)

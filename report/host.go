@@ -1,28 +1,23 @@
 package report
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
-// mostWorkloads is how many workloads of a group are named without All.
-const mostWorkloads = 4
-
-// Host writes which proxies know a host, and which do not.
+// Host writes which proxies receive a host, and which do not.
 func Host(out io.Writer, h *result.HostReport, all bool, width int) error {
 	w := textui.New(out, width, false)
-	printHost(w, nil, h, ScopeOptions{All: all, Width: width})
+	printHost(w, h, all)
 	return w.Err()
 }
 
-// ScopeOfHost is like Host, and adds the cost for the audit's proxies.
+// ScopeOfHost is like Host, and adds the limitations of the audit.
 func ScopeOfHost(out io.Writer, a *result.Audit, h *result.HostReport, o ScopeOptions) error {
 	return ScopeOfHosts(out, a, []*result.HostReport{h}, o)
 }
@@ -32,7 +27,7 @@ func ScopeOfHosts(out io.Writer, a *result.Audit, hosts []*result.HostReport, o 
 	w := textui.New(out, o.Width, o.Color)
 	a = unseen.WithoutSidecars(a)
 	printFirst(w, hosts, o.All, namedClients, func(h *result.HostReport) {
-		printHost(w, a, h, o)
+		printHost(w, h, o.All)
 		w.Blank()
 	})
 	if slices.ContainsFunc(hosts, func(h *result.HostReport) bool { return h.Cost != nil }) {
@@ -41,58 +36,30 @@ func ScopeOfHosts(out io.Writer, a *result.Audit, hosts []*result.HostReport, o 
 	return finishScope(w, a, o)
 }
 
-// printHost omits the cost if the audit is nil.
-func printHost(w *textui.Printer, a *result.Audit, h *result.HostReport, o ScopeOptions) {
-	hasCost := a != nil && h.Cost != nil
-	switch {
-	case hasCost:
-		printHostCost(w, a, h)
-	case h.Proxies > 0 || len(h.Assumed) == 0:
-		w.Text(fmt.Sprintf("%s is sent to %s of %s.", h.Host, withCommas(h.Known), count(h.Proxies, "proxy", "proxies")))
+func printHost(w *textui.Printer, h *result.HostReport, all bool) {
+	printReceivers(w, h)
+	printMissingClusters(w, h, all)
+	printDefinitions(w, h, all)
+	w.Blank()
+	printHostTable(w, h, all)
+	w.Blank()
+	printPodCost(w, h)
+	if h.Cost != nil {
+		printHostPush(w, h.Cost)
 	}
-	printAssumedReceivers(w, h)
-	if hasCost {
-		printNeed(w, h.Need, o.All)
+	if h.Known > 0 {
+		printNeed(w, h.Need, all)
 	}
-	w.Text("Defined by " + listText(mapped(h.Objects, refText), limit(o.All, resourceRows)))
-	if hasCost {
-		printHostBytes(w, a, h, o)
-	}
-	printHostGroups(w, "Proxies that receive configuration for this host", h, true, o.All)
-	printHostGroups(w, "Proxies that do not receive configuration for this host", h, false, o.All)
 }
 
-func printHostCost(w *textui.Printer, a *result.Audit, h *result.HostReport) {
-	c := h.Cost
-	proxies, byKind := 0, map[string]int{}
-	for _, r := range c.Receivers {
-		byKind[cmp.Or(r.Sidecar.Kind, r.Kind)] += r.Proxies
-		proxies += r.Proxies
-	}
-	var kinds []string
-	for _, k := range [][3]string{
-		{result.Sidecar, "has no Sidecar", "have no Sidecar"}, {"Sidecar", "has a Sidecar", "have a Sidecar"},
-		{result.Router, "is a gateway", "are gateways"}, {result.Waypoint, "is a waypoint", "are waypoints"},
-		{result.Ztunnel, "is a ztunnel", "are ztunnels"},
-	} {
-		if n := byKind[k[0]]; n > 0 {
-			kinds = append(kinds, count(n, k[1], k[2]))
+func printReceivers(w *textui.Printer, h *result.HostReport) {
+	if h.Proxies > 0 || len(h.Assumed) == 0 {
+		total := ""
+		if h.Cost != nil && h.Known > 0 {
+			total = ", " + bytesText(h.Cost.Total) + " in total"
 		}
+		w.Paragraph(fmt.Sprintf("%s is sent to %s of %s%s.", h.Host, withCommas(h.Known), count(h.Proxies, "proxy", "proxies"), total))
 	}
-	w.Paragraph(fmt.Sprintf("%s is sent to %s of %s, %s in total. %s.", h.Host, withCommas(proxies),
-		count(a.RunningProxies(), "proxy", "proxies"), bytesText(c.Total), strings.Join(kinds, "; ")))
-	push := "When one of its endpoints changes, istiod pushes " + bytesText(c.PushBytes) + "."
-	switch {
-	case c.DNSProxies > 0:
-		w.Paragraph(count(c.DNSProxies, "proxy polls", "proxies poll") + " DNS for this host, even without traffic to it.")
-	case c.Headless:
-		w.Paragraph(push + " The Service is headless, so the push also includes the configuration of other services.")
-	case c.PushBytes > 0:
-		w.Paragraph(push)
-	}
-}
-
-func printAssumedReceivers(w *textui.Printer, h *result.HostReport) {
 	all, receivers := 0, 0
 	for i := range h.Assumed {
 		all += len(h.Assumed[i].Proxies)
@@ -106,71 +73,63 @@ func printAssumedReceivers(w *textui.Printer, h *result.HostReport) {
 	}
 }
 
-// printHostBytes divides a host's size by namespace, and explains why the table of resources has another size.
-func printHostBytes(w *textui.Printer, a *result.Audit, h *result.HostReport, o ScopeOptions) {
-	receivers := h.Cost.Receivers
-	rows := [][]string{{"NAMESPACE", "PROXIES", "TOTAL", "REASON"}}
-	for _, r := range receivers[:min(len(receivers), limit(o.All, listRows))] {
-		rows = append(rows, []string{r.Namespace, withCommas(r.Proxies), bytesText(r.Total), r.Reason})
-	}
-	w.Blank()
-	printWrapped(w, rows, o.Width)
-	printOmitted(w, len(receivers)+1-len(rows))
-	if a.Costs == nil {
-		return
-	}
-	var names []string
-	var charged int64
-	for _, r := range a.Costs.Resources {
-		if (r.Object.Kind == "Service" || r.Object.Kind == "ServiceEntry") && slices.Contains(h.Objects, r.Object) {
-			names = append(names, refName(r.Object))
-			charged += r.Total
+// printMissingClusters names the proxies whose routes lead to a cluster that they lack.
+func printMissingClusters(w *textui.Printer, h *result.HostReport, all bool) {
+	failing := slices.DeleteFunc(hostRows(h), func(r hostRow) bool { return len(r.MissingClusters) == 0 })
+	for _, alike := range groupBy(failing, func(r hostRow) string { return missingClusterText(r.HostGroup) }) {
+		var names []string
+		for _, row := range alike {
+			names = append(names, row.names...)
 		}
-	}
-	if len(names) > 0 && bytesText(charged) != bytesText(h.Cost.Total) {
-		w.Paragraph("The table of resources has " + bytesText(charged) + " for " + listText(names, namedClients) + ". " + hostAndResourceSizes)
+		slices.Sort(names)
+		w.Paragraph(fmt.Sprintf("%s %s a route to it but %s, so those requests fail (NC).",
+			listText(names, limit(all, namedClients)), verb(len(names), "has", "have"), missingClusterText(alike[0].HostGroup)))
 	}
 }
 
-const hostAndResourceSizes = "A host's size is what its clients receive. A resource's size covers all its hosts and the inbound " +
-	"configuration of its pods, and omits what is listed under a route, DestinationRule or EnvoyFilter."
+func missingClusterText(g *result.HostGroup) string {
+	if g.Counts.CDS == 0 {
+		return "no cluster"
+	}
+	return "no cluster " + listText(g.MissingClusters, namedClients)
+}
 
-func printHostGroups(w *textui.Printer, heading string, h *result.HostReport, receive, all bool) {
-	type entry struct {
-		who   string
-		group *result.HostGroup
+func printDefinitions(w *textui.Printer, h *result.HostReport, all bool) {
+	switch {
+	case h.ServiceAssumed:
+		w.Text("The Service is not in the input. It is assumed to exist, so its ports and sizes are estimates.")
+	case len(h.Objects) > 0:
+		w.Text("Defined by " + listText(mapped(h.Objects, refText), limit(all, resourceRows)))
 	}
-	var entries []entry
-	for i := range h.Groups {
-		g := &h.Groups[i]
-		names := g.Workloads
-		if !all && len(names) > mostWorkloads+1 {
-			names = append(slices.Clone(names[:mostWorkloads]), fmt.Sprintf("%d more workloads", len(names)-mostWorkloads))
-		}
-		entries = append(entries, entry{count(len(g.Proxies), "proxy: ", "proxies: ") + strings.Join(names, ", "), g})
+	if h.PodsAssumed && !h.ServiceAssumed {
+		w.Text("The Service has no pods in the input. The sizes assume one pod, and one more for each subset.")
 	}
-	for i := range h.Assumed {
-		g := &h.Assumed[i]
-		who := upperFirst(unseen.Sidecars(g.Workloads, limit(all, 2*mostWorkloads)))
-		if g.Bytes > 0 {
-			who += ": " + bytesText(g.Bytes)
-		}
-		entries = append(entries, entry{who, g})
+}
+
+func printPodCost(w *textui.Printer, h *result.HostReport) {
+	const eachPod = "The Service is headless, so each pod adds %s (%s) to every sidecar that receives it."
+	switch pods := h.Headless; {
+	case pods == nil:
+	case pods.PodListeners > 0:
+		w.Paragraph(fmt.Sprintf(eachPod, count(pods.PodListeners+pods.PodFilterChains, "listener", "listeners"), bytesText(pods.PodBytes)))
+	case pods.PodFilterChains > 0:
+		w.Paragraph(fmt.Sprintf(eachPod, count(pods.PodFilterChains, "filter chain", "filter chains"), bytesText(pods.PodBytes)))
+	case pods.TCPPorts == 0:
+		w.Paragraph("The Service is headless, but has no TCP port, so its pods add no listeners.")
+	case pods.Pods == 0:
+		w.Paragraph("The Service is headless and has no pods. Each pod would add " + count(pods.TCPPorts, "listener", "listeners") +
+			" to every sidecar that receives it.")
 	}
-	entries = slices.DeleteFunc(entries, func(e entry) bool { return e.group.Knows != receive })
-	if len(entries) == 0 {
-		return
+}
+
+func printHostPush(w *textui.Printer, c *result.HostCost) {
+	push := "When one of its endpoints changes, istiod pushes " + bytesText(c.PushBytes)
+	switch {
+	case c.DNSProxies > 0:
+		w.Paragraph(count(c.DNSProxies, "proxy polls", "proxies poll") + " DNS for this host, even without traffic to it.")
+	case c.Headless:
+		w.Paragraph(push + ", including the configuration of other services.")
+	case c.PushBytes > 0:
+		w.Paragraph(push + ".")
 	}
-	section := w.Section(heading)
-	printFirst(section, entries, all, groupRows, func(e entry) {
-		because := causeText(e.group.Because)
-		if !e.group.Rule.IsZero() {
-			because += "; " + refText(e.group.Rule) + " applies"
-		}
-		if e.group.Sidecars > 1 {
-			because += fmt.Sprintf(" (the same applies to %s)", count(e.group.Sidecars-1, "more Sidecar", "more Sidecars"))
-		}
-		section.Text(e.who)
-		section.Indent().Notes(textui.Note{Label: "cause", Text: because})
-	})
 }

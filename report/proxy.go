@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/hostxds"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -18,10 +19,12 @@ type ProxyOptions struct {
 	Host string // only what is sent for this host; empty: all
 	// Absent says why nothing is sent for Host, where that is so; nil: nobody knows.
 	Absent func() string
-	Wide   bool // the columns of istioctl proxy-config
-	All    bool // every gap
-	Color  bool // escape codes for a terminal
-	Width  int  // columns to wrap text at; 0: no limit
+	// Delivery is the proxy's row of the report for Host. It can be nil, and takes precedence over Absent.
+	Delivery *result.HostGroup
+	Wide     bool // the columns of istioctl proxy-config
+	All      bool // every gap
+	Color    bool // escape codes for a terminal
+	Width    int  // columns to wrap text at; 0: no limit
 	// Summary has the costs of this proxy alone. If it is set, a summary replaces the lists of resources.
 	Summary *result.Costs
 }
@@ -81,12 +84,33 @@ func Proxy(out io.Writer, a *result.Audit, p *result.Proxy, o ProxyOptions) erro
 	if empty {
 		w.Blank()
 		w.Text("No configuration" + typeText(o.Type) + hostText(o.Host) + " is sent to this proxy.")
-		if o.Host != "" && o.Absent != nil {
-			w.Text(o.Absent())
-		}
+	}
+	if o.Delivery != nil {
+		printDelivery(w, o.Delivery, empty)
+	} else if empty && o.Host != "" && o.Absent != nil {
+		w.Text(o.Absent())
 	}
 	printGaps(w, gapsOf(a, p), o.All)
 	return w.Err()
+}
+
+// printDelivery explains why a proxy lacks a host, even if it has routes or inbound resources for that host.
+func printDelivery(w *textui.Printer, g *result.HostGroup, listedNothing bool) {
+	if !listedNothing {
+		w.Blank()
+	}
+	switch {
+	case len(g.MissingClusters) > 0:
+		w.Text("The proxy has a route to this host but " + missingClusterText(g) + ", so those requests fail (NC).")
+	case g.Knows && listedNothing:
+		w.Text("The proxy receives only other xDS types for this host.")
+		return
+	case g.Knows:
+		return
+	case !listedNothing:
+		w.Text("The proxy has no cluster for this host.")
+	}
+	w.Text("Cause: " + ReasonText(result.Reason{Object: g.Because.Object, Field: g.Because.Field, Text: g.Because.Text}) + ".")
 }
 
 func typeText(xdsType string) string {
@@ -110,27 +134,12 @@ func sourceText(s result.Source) string {
 	return fmt.Sprintf(" (%s:%d)", s.File, s.Line)
 }
 
-// matching keeps the resources that are sent for the host, or whose virtual
-// hosts, chains or names tell of it.
+// matching returns the resources that belong to a host, or all of them if the host is empty.
 func matching(list []*result.Resource, host string) []*result.Resource {
 	if host == "" {
 		return list
 	}
-	var out []*result.Resource
-	for _, r := range list {
-		hit := r.Service == host || strings.Contains(r.Name, host)
-		hit = hit || slices.ContainsFunc(r.Parts, func(p result.Part) bool { return isOf(&p, host) })
-		if hit {
-			out = append(out, r)
-		}
-	}
-	return out
-}
-
-// isOf reports whether a part is sent for the host, or leads to it.
-func isOf(p *result.Part, host string) bool {
-	return p.Service == host || slices.Contains(p.Domains, host) || slices.Contains(p.Names, host) ||
-		slices.ContainsFunc(p.To, func(to string) bool { return strings.HasSuffix(to, "|"+host) })
+	return slices.DeleteFunc(slices.Clone(list), func(r *result.Resource) bool { return !hostxds.HasResource(r, host) })
 }
 
 var titles = map[string]string{
@@ -226,7 +235,7 @@ func routeRows(list []*result.Resource, host string) [][]string {
 	for _, r := range list {
 		size := strconv.FormatInt(r.Bytes, 10)
 		for _, p := range r.Parts {
-			if host != "" && !isOf(&p, host) && !strings.Contains(r.Name, host) {
+			if host != "" && r.Service != host && !hostxds.HasPart(&p, host) {
 				continue
 			}
 			by := ""

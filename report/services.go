@@ -81,3 +81,6 @@ func meanOf(t result.Totals) int64 {
 	}
 	return t.Bytes / int64(t.Connections)
 }
+
+const hostAndResourceSizes = "A host's size is what its clients receive. A resource's size covers all its hosts and the inbound " +
+	"configuration of its pods, and omits what is listed under a route, DestinationRule or EnvoyFilter."

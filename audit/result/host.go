@@ -9,17 +9,34 @@ type HostReport struct {
 	Kind       string      `json:"kind"`
 	Host       string      `json:"host"`
 	Objects    []Ref       `json:"objects"` // the Services, ServiceEntries and VirtualServices that define the host
-	Proxies    int         `json:"proxies"` // number of proxies in the mesh
+	Proxies    int         `json:"proxies"` // number of selected proxies
 	Known      int         `json:"known"`   // number of proxies that receive the host
 	Groups     []HostGroup `json:"groups"`  // proxy groups, largest first; groups that receive the host come before those that do not
-	// The size of the configuration; set only by the scope command.
+	// The size of the configuration; omitted if no proxy receives any.
 	Cost *HostCost `json:"cost,omitempty"`
 	// The kubeconfig context, if a live cluster was read.
 	Context string `json:"context,omitempty"`
-	// The receiving proxies that are known to need the host; set only by the scope command.
+	// The receiving proxies that are known to need the host.
 	Need *HostNeed `json:"need,omitempty"`
 	// Like "groups", for the sidecars that represent workloads missing from the input. Their "workloads" are such as "namespace billing".
 	Assumed []HostGroup `json:"assumed,omitempty"`
+	// True if resources name the host, but the input lacks its Service, so the Service is assumed.
+	ServiceAssumed bool `json:"serviceAssumed,omitempty"`
+	// True if the input lacks the pods of the Service, so its endpoints are assumed.
+	PodsAssumed bool `json:"podsAssumed,omitempty"`
+	// Set for a headless Service.
+	Headless *HostHeadless `json:"headless,omitempty"`
+}
+
+// HostHeadless describes what each pod of a headless Service adds to a sidecar that receives the Service.
+type HostHeadless struct {
+	Pods     int `json:"pods"`     // number of endpoint addresses
+	TCPPorts int `json:"tcpPorts"` // number of ports that are neither HTTP nor UDP
+	// Number of listeners for one pod's address. The pod fields are omitted if no sidecar has such configuration.
+	PodListeners int `json:"podListeners,omitempty"`
+	// Number of filter chains for one pod's address, in listeners that the pods share.
+	PodFilterChains int   `json:"podFilterChains,omitempty"`
+	PodBytes        int64 `json:"podBytes,omitempty"` // size of those listeners and filter chains
 }
 
 // HostNeed describes the proxies that receive a host and are known to need it.
@@ -30,6 +47,8 @@ type HostNeed struct {
 
 // HostGroup is a set of proxies that receive (or do not receive) configuration for a host for the same reason.
 type HostGroup struct {
+	// True if the proxies have a cluster for the host, or ztunnel's record of the service. For an ExternalName Service,
+	// or a host without a service, it is true if they have a route or filter chain.
 	Knows   bool  `json:"knows"`
 	Because Cause `json:"because"` // why the group's first proxy does or does not receive the host
 	// Number of Sidecar resources that import or exclude the host for this group.
@@ -38,6 +57,14 @@ type HostGroup struct {
 	Proxies  []string `json:"proxies"`       // sorted pod names, as "namespace/name"
 	// The proxies' workloads, sorted.
 	Workloads []string `json:"workloads"`
-	// The size of the host's configuration in the first proxy; set only by the scope command, for assumed sidecars.
+	// The size of the host's configuration in the first proxy.
 	Bytes int64 `json:"bytes,omitempty"`
+	// That size by xDS type. It includes the routes that are for the host or lead to it, and omits inbound configuration.
+	Receives XDS[int64] `json:"receives"`
+	// The first proxy's numbers of resources for the host, by xDS type. For "rds", it is the number of virtual hosts.
+	Counts XDS[int] `json:"counts"`
+	// The Service or ServiceEntry that the clusters are built from.
+	Service Ref `json:"service,omitzero"`
+	// The host's clusters that a route leads to, but that the proxies lack. Requests to them fail with the response flag NC.
+	MissingClusters []string `json:"missingClusters,omitempty"`
 }

@@ -2,6 +2,7 @@ package wds
 
 import (
 	"net/netip"
+	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
@@ -94,6 +95,11 @@ type Workload struct {
 	// The remaining fields are not sent.
 	Source *snapshot.Meta
 	Pod    *snapshot.Pod // nil for other kinds of workload
+}
+
+// Serves reports whether the workload is an endpoint of a host.
+func (w *Workload) Serves(host string) bool {
+	return slices.ContainsFunc(w.Services, func(s ServicePorts) bool { return s.Service.Hostname == host })
 }
 
 // Template has the fields of a Workload that the replicas of a Deployment share.

@@ -1,0 +1,202 @@
+package hostreport_test
+
+import (
+	"compress/gzip"
+	"encoding/json"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/envoy"
+	"github.com/mesh-audit/mesh-audit/audit/explain"
+	"github.com/mesh-audit/mesh-audit/audit/input"
+	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/hostreport"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+)
+
+// recording is what istiod's generator sent to the proxies of a mesh.
+type recording struct {
+	IstioVersion string
+	Proxies      []recordedProxy
+	Unstable     []struct{ Namespace, Proxy string } // istiod does not send them the same resources every time
+}
+
+type recordedProxy struct {
+	Namespace, Name string
+	Resources       result.Resources
+}
+
+// sent is what a recording has for one proxy and host.
+type sent struct {
+	clusters, missing []string
+	virtualHosts      int
+}
+
+func (p *recordedProxy) sentFor(host string) (s sent) {
+	isOfHost := func(cluster string) bool { return envoy.ParseClusterName(cluster).Host == host }
+	for _, cluster := range p.Resources.CDS {
+		if isOfHost(cluster.Name) {
+			s.clusters = append(s.clusters, cluster.Name)
+		}
+	}
+	for _, r := range slices.Concat(p.Resources.RDS, p.Resources.LDS) {
+		for _, part := range r.Parts {
+			isForHost := slices.ContainsFunc(append([]string{part.Name}, part.Domains...), func(domain string) bool {
+				withoutPort, _, _ := strings.Cut(domain, ":")
+				return strings.EqualFold(withoutPort, host)
+			})
+			if part.Match == nil && (isForHost || slices.ContainsFunc(part.To, isOfHost)) {
+				s.virtualHosts++
+			}
+			for _, target := range part.To {
+				cluster := strings.TrimPrefix(target, "cluster ")
+				if isOfHost(cluster) && !strings.Contains(cluster, " ") && !slices.Contains(s.clusters, cluster) {
+					s.missing = append(s.missing, cluster)
+				}
+			}
+		}
+	}
+	slices.Sort(s.missing)
+	s.missing = slices.Compact(s.missing)
+	return s
+}
+
+func unzip(t *testing.T, file string) []byte {
+	t.Helper()
+	f, err := os.Open(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = f.Close() }()
+	reader, err := gzip.NewReader(f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	data, err := io.ReadAll(reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return data
+}
+
+func predict(t *testing.T, manifests, version string) *audit.Computation {
+	t.Helper()
+	files := load.Options{Filenames: []string{"mesh.yaml"}, Tree: fstest.MapFS{"mesh.yaml": {Data: []byte(manifests)}}}
+	options := input.Options{Options: files, Istiod: input.Istiod{Version: version}, Notef: t.Logf, Loaded: func(*load.Result) {}}
+	in, err := options.Read(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	computed, err := audit.Compute(in.Snapshot, hostreport.Options(audit.Selection{}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return computed
+}
+
+func hostsOf(m *mesh.Mesh) (hosts []string) {
+	for _, view := range m.Views {
+		for _, svc := range view.Services {
+			hosts = append(hosts, svc.Host)
+		}
+		for _, vs := range view.VirtualServices {
+			hosts = append(hosts, vs.Spec.GetHosts()...)
+		}
+	}
+	slices.Sort(hosts)
+	return slices.Compact(hosts)
+}
+
+// TestAnswersEqualIstiods asks about every host of the recorded meshes. Only thorough runs read every mesh.
+func TestAnswersEqualIstiods(t *testing.T) {
+	files, err := filepath.Glob("../../../testdata/oracle/*/*.json.gz")
+	if err != nil || len(files) < 300 {
+		t.Fatalf("%d recordings, %v", len(files), err)
+	}
+	for i := 0; i < len(files); i += int(meshtest.Seeds(12, 1)) {
+		name := strings.TrimSuffix(files[i], ".json.gz")
+		t.Run(filepath.Base(filepath.Dir(name))+"/"+filepath.Base(name), func(t *testing.T) {
+			t.Parallel()
+			var want recording
+			if err := json.Unmarshal(unzip(t, name+".json.gz"), &want); err != nil {
+				t.Fatal(err)
+			}
+			want.Proxies = slices.DeleteFunc(want.Proxies, func(p recordedProxy) bool {
+				return slices.Contains(want.Unstable, struct{ Namespace, Proxy string }{p.Namespace, p.Name})
+			})
+			computed := predict(t, string(unzip(t, name+".yaml.gz")), want.IstioVersion)
+			reporter := hostreport.New(computed)
+			for _, spelling := range hostsOf(computed.Mesh()) {
+				host, found := reporter.Find(spelling)
+				if !found || !strings.EqualFold(host, spelling) {
+					t.Fatalf("%s means %q", spelling, host)
+				}
+				checkReport(t, reporter.Report(host), &want, computed.Mesh())
+			}
+			if len(want.Proxies) > 0 {
+				checkExplainedClusters(t, computed.Mesh(), &want.Proxies[i%len(want.Proxies)], &want)
+			}
+		})
+	}
+}
+
+func checkReport(t *testing.T, report *result.HostReport, want *recording, m *mesh.Mesh) {
+	t.Helper()
+	rows := map[string]*result.HostGroup{}
+	for i := range report.Groups {
+		for _, proxy := range report.Groups[i].Proxies {
+			rows[proxy] = &report.Groups[i]
+		}
+	}
+	hasService := func(view *mesh.View) bool {
+		return slices.ContainsFunc(view.ServicesByHost(report.Host), func(svc *mesh.Service) bool { return svc.Resolution != mesh.Alias })
+	}
+	needsCluster := !slices.ContainsFunc(m.Views, func(view *mesh.View) bool { return !hasService(view) })
+	for i := range want.Proxies {
+		p := &want.Proxies[i]
+		row, s := rows[p.Namespace+"/"+p.Name], p.sentFor(report.Host)
+		if row == nil {
+			t.Fatalf("%s: no row has %s/%s", report.Host, p.Namespace, p.Name)
+		}
+		isEnvoy := len(p.Resources.CDS) > 0
+		for fact, agrees := range map[string]bool{
+			"clusters":         row.Counts.CDS == len(s.clusters) && row.Receives.CDS > 0 == (len(s.clusters) > 0),
+			"virtual hosts":    row.Receives.RDS > 0 == (s.virtualHosts > 0),
+			"missing clusters": slices.Equal(row.MissingClusters, s.missing),
+			"knows":            !isEnvoy || !needsCluster || row.Knows == (len(s.clusters) > 0),
+			"reason":           row.Because.Text != "",
+		} {
+			if !agrees {
+				t.Errorf("%s, %s/%s: wrong %s\nreport: %+v\nistiod: %+v", report.Host, p.Namespace, p.Name, fact, *row, s)
+			}
+		}
+	}
+}
+
+// checkExplainedClusters asks one proxy about a cluster that it has, and about one that only other proxies have.
+func checkExplainedClusters(t *testing.T, m *mesh.Mesh, p *recordedProxy, want *recording) {
+	t.Helper()
+	asked := map[bool]string{}
+	for i := range want.Proxies {
+		for _, cluster := range want.Proxies[i].Resources.CDS {
+			if len(p.Resources.CDS) > 0 && strings.HasPrefix(cluster.Name, "outbound|") {
+				isSent := slices.ContainsFunc(p.Resources.CDS, func(r *result.Resource) bool { return r.Name == cluster.Name })
+				asked[isSent] = cluster.Name
+			}
+		}
+	}
+	for isSent, cluster := range asked {
+		answer, err := explain.Resource(m, p.Namespace, p.Name, cluster)
+		if err != nil || answer.Outcome.Works != isSent {
+			t.Errorf("explain %s/%s %s: %+v, %v; sent by istiod: %t", p.Namespace, p.Name, cluster, answer, err, isSent)
+		}
+	}
+}

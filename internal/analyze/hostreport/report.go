@@ -1,0 +1,164 @@
+// Package hostreport lists the proxies that receive a host. It reads each fact from the prediction, and uses the Istio
+// resources only to explain it.
+package hostreport
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/cause"
+	"github.com/mesh-audit/mesh-audit/audit/follow"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/hostxds"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
+)
+
+// Options returns the cheapest options whose prediction a Reporter can read.
+func Options(selected audit.Selection) audit.Options {
+	return audit.Options{Select: selected, Brief: true, BriefReasons: true, Parts: true, SharedRoutes: true}
+}
+
+// Reporter answers questions about the hosts of one prediction. It is not safe for concurrent use.
+type Reporter struct {
+	computed    *audit.Computation
+	audit       *result.Audit
+	mesh        *mesh.Mesh
+	causes      *cause.Finder
+	definitions map[*mesh.View][]definition
+}
+
+// New returns a Reporter for a prediction that has the parts of its resources; see Options.
+func New(computed *audit.Computation) *Reporter {
+	m := computed.Mesh()
+	r := &Reporter{
+		computed: computed, audit: computed.Audit, mesh: m, causes: cause.New(m, follow.New(m)), definitions: map[*mesh.View][]definition{},
+	}
+	for _, view := range m.Views {
+		r.definitions[view] = append(usedDefinitions(view), r.ignoredDefinitions(view)...)
+	}
+	return r
+}
+
+func (r *Reporter) scopeOf(p *mesh.Proxy) *scope.Scope { return r.causes.Scope(p) }
+
+// Report describes what the selected proxies receive for a host that Find returned.
+func (r *Reporter) Report(host string) *result.HostReport {
+	out := &result.HostReport{
+		APIVersion: result.APIVersion, Kind: result.KindHostReport, Host: host, Objects: []result.Ref{}, Cost: r.computed.HostCost(host),
+	}
+	table := newTable()
+	for _, view := range r.mesh.Views {
+		x := r.newExplainer(view, host)
+		x.describeHost(out)
+		reader := hostxds.NewReader(r.audit, host)
+		byGroup := map[string]*answer{}
+		reasons := map[string]reason{}
+		for _, p := range slices.Concat(view.Proxies, view.Ztunnels) {
+			predicted := r.audit.Find(p.Namespace, p.QualifiedName())
+			if predicted == nil || p.Pod.Idle && !unseen.IsSidecar(p.Pod) {
+				continue
+			}
+			if byGroup[predicted.Group] == nil {
+				group := r.audit.GroupByID(predicted.Group)
+				config := reader.Of(group)
+				if _, isKnown := reasons[group.Scope]; !isKnown {
+					reasons[group.Scope] = x.why(p, config)
+				}
+				byGroup[group.ID] = x.answerFor(p, config, reasons[group.Scope])
+				x.measurePod(out.Headless, config)
+			}
+			table.add(p, byGroup[predicted.Group])
+		}
+	}
+	table.fill(out)
+	return out
+}
+
+// Of describes what one proxy of the prediction receives for a host. The result lists no proxies.
+func (r *Reporter) Of(predicted *result.Proxy, host string) result.HostGroup {
+	isProxy := func(p *mesh.Proxy) bool {
+		return p.Namespace == predicted.Namespace && p.QualifiedName() == predicted.QualifiedName()
+	}
+	for _, view := range r.mesh.Views {
+		proxies := slices.Concat(view.Proxies, view.Ztunnels)
+		if position := slices.IndexFunc(proxies, isProxy); position >= 0 {
+			x := r.newExplainer(view, host)
+			config := hostxds.NewReader(r.audit, host).Of(r.audit.GroupByID(predicted.Group))
+			return x.answerFor(proxies[position], config, x.why(proxies[position], config)).HostGroup
+		}
+	}
+	return result.HostGroup{}
+}
+
+// describeHost adds the resources that define the host.
+func (x *explainer) describeHost(out *result.HostReport) {
+	for _, d := range x.defined {
+		if !slices.Contains(out.Objects, d.object) {
+			out.Objects = append(out.Objects, d.object)
+		}
+	}
+	for _, svc := range x.services {
+		if !svc.Kubernetes {
+			continue
+		}
+		_, out.PodsAssumed = inventory.AssumedBackend(x.mesh.Snapshot, x.host)
+		out.ServiceAssumed = svc.Object().Placeholder()
+		if svc.Headless() && out.Headless == nil {
+			out.Headless = describeHeadless(x.view, svc)
+		}
+	}
+}
+
+// answer is a row for the proxies of one group, without their names.
+type answer struct {
+	result.HostGroup
+	rule string // see reason
+}
+
+func (x *explainer) answerFor(p *mesh.Proxy, config *hostxds.Config, why reason) *answer {
+	row := result.HostGroup{
+		Knows: x.knows(config), Because: why.Cause, Rule: ruleOf(config), Bytes: config.Total(),
+		Receives: config.Bytes, Counts: config.Counts, MissingClusters: config.MissingClusters,
+	}
+	if config.Counts.CDS > 0 {
+		row.Service = x.serviceOf(p)
+	}
+	return &answer{row, why.rule}
+}
+
+// ruleOf returns the DestinationRule of the host's clusters, if any.
+func ruleOf(config *hostxds.Config) result.Ref {
+	for _, cluster := range config.Resources.CDS {
+		if len(cluster.Parts) > 0 && !cluster.Parts[0].By.IsZero() {
+			return cluster.Parts[0].By
+		}
+	}
+	return result.Ref{}
+}
+
+// serviceOf returns the resource that a proxy's clusters were built from.
+func (x *explainer) serviceOf(p *mesh.Proxy) result.Ref {
+	if len(x.services) == 0 {
+		return result.Ref{}
+	}
+	if !slices.ContainsFunc(x.services, func(svc *mesh.Service) bool { return svc.Ref != x.services[0].Ref }) {
+		return x.services[0].Ref
+	}
+	for _, svc := range x.scopeOf(p).WaypointServices() {
+		if svc.Host == x.host {
+			return svc.Ref
+		}
+	}
+	return x.causes.Service(p, x.host).Ref
+}
+
+// workloadOf names a proxy as tables do.
+func workloadOf(p *mesh.Proxy) string {
+	_, name, _ := strings.Cut(p.Workload, "/")
+	return cmp.Or(unseen.For(p.Pod), p.Namespace+"/"+result.InCluster(cmp.Or(name, p.Name), p.ClusterName()))
+}

@@ -1,0 +1,121 @@
+package hostreport
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+)
+
+// rowKey is equal for proxies that get the same xDS types, from the same resource, for the same reason.
+type rowKey struct {
+	isAssumed, knows bool
+	types            result.XDS[int] // 1 for each type, and the number of clusters
+	missing          string
+	service, rule    result.Ref
+	reason           reason
+}
+
+func keyOf(p *mesh.Proxy, a *answer) rowKey {
+	key := rowKey{
+		isAssumed: p.Pod.Idle, knows: a.Knows, missing: strings.Join(a.MissingClusters, " "),
+		service: a.Service, rule: a.Rule, reason: reason{a.Because, a.rule},
+	}
+	for _, xdsType := range result.Types {
+		*key.types.Of(xdsType) = min(*a.Counts.Of(xdsType), 1)
+	}
+	key.types.CDS = a.Counts.CDS
+	switch {
+	case a.Because.Object.Kind == "Sidecar": // each namespace has its own
+		key.reason.Cause = result.Cause{Word: a.Because.Word}
+	case !a.Because.Object.IsZero(): // the text can name the proxy's namespace
+		key.reason.Text = ""
+	}
+	return key
+}
+
+// row collects the proxies with one key.
+type row struct {
+	result.HostGroup
+	isAssumed  bool
+	firstProxy string
+	namespaces map[string]bool
+	workloads  map[string]bool
+	sidecars   map[result.Ref]bool
+}
+
+type table struct {
+	byKey map[rowKey]*row
+	rows  []*row
+}
+
+func newTable() *table { return &table{byKey: map[rowKey]*row{}} }
+
+func (t *table) add(p *mesh.Proxy, a *answer) {
+	key := keyOf(p, a)
+	r := t.byKey[key]
+	if r == nil {
+		r = &row{isAssumed: key.isAssumed, namespaces: map[string]bool{}, workloads: map[string]bool{}, sidecars: map[result.Ref]bool{}}
+		t.byKey[key] = r
+		t.rows = append(t.rows, r)
+	}
+	name := p.Namespace + "/" + p.QualifiedName()
+	proxies := append(r.Proxies, name)
+	if r.firstProxy == "" || name < r.firstProxy {
+		r.firstProxy = name
+		r.HostGroup = a.HostGroup
+	}
+	r.Proxies = proxies
+	r.namespaces[p.Namespace] = true
+	r.workloads[workloadOf(p)] = true
+	if a.Because.Object.Kind == "Sidecar" {
+		r.sidecars[a.Because.Object] = true
+	}
+}
+
+// fill sets the groups and counts of a report.
+func (t *table) fill(out *result.HostReport) {
+	slices.SortStableFunc(t.rows, func(a, b *row) int {
+		return cmp.Or(cmp.Compare(a.rank(), b.rank()), cmp.Compare(len(b.Proxies), len(a.Proxies)))
+	})
+	out.Groups = []result.HostGroup{}
+	for _, r := range t.rows {
+		group := r.finish()
+		if r.isAssumed {
+			out.Assumed = append(out.Assumed, group)
+			continue
+		}
+		out.Groups = append(out.Groups, group)
+		out.Proxies += len(group.Proxies)
+		if group.Knows {
+			out.Known += len(group.Proxies)
+		}
+	}
+}
+
+// rank puts receivers first, and then the proxies that have only routes.
+func (r *row) rank() int {
+	switch {
+	case r.Knows:
+		return 0
+	case r.Counts.LDS+r.Counts.RDS > 0:
+		return 1
+	}
+	return 2
+}
+
+func (r *row) finish() result.HostGroup {
+	group := r.HostGroup
+	slices.Sort(group.Proxies)
+	group.Workloads = slices.Sorted(maps.Keys(r.workloads))
+	group.Sidecars = len(r.sidecars)
+	namespace, _, _ := strings.Cut(r.firstProxy, "/")
+	text, endsWithNamespace := strings.CutSuffix(group.Because.Text, " namespace "+namespace)
+	if endsWithNamespace && len(r.namespaces) > 1 {
+		group.Because.Text = text + " their namespaces"
+	}
+	return group
+}
