@@ -10,7 +10,8 @@ import (
 
 // Warnings describes options that are valid but probably do not compare what the user intends.
 func (s *Sides) Warnings() []result.Warning {
-	if s.Head != "" || s.Prune != nil || !isDirectory(s.Base) || s.Kustomize == "" && !slices.ContainsFunc(s.Filenames, isDirectory) {
+	hasBaseDirectory := isDirectory(s.Base) && namesPath(s.Base)
+	if s.Head != "" || s.Prune != nil || !hasBaseDirectory || s.Kustomize == "" && !slices.ContainsFunc(s.Filenames, isDirectory) {
 		return s.warnings
 	}
 	return append(slices.Clip(s.warnings), result.Warning{
