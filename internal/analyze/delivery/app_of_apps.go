@@ -1,11 +1,11 @@
 package delivery
 
 import (
-	"path"
 	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // An app of apps gets no new Sidecars. One Sidecar whose namespace is gone fails every sync of the root, and a sync wave makes
@@ -82,7 +82,7 @@ func (pl *placer) avoidAppOfApps(c *Change, suffix string, usable []*placement) 
 		if active := pl.activeVersion(d); active != nil {
 			d = active
 		}
-		candidates = append(candidates, &candidate{near: &object{deployer: d, path: path.Join(d.root.dir, "*")}, isIndirect: true})
+		candidates = append(candidates, &candidate{near: &object{deployer: d, path: slashpath.Join(d.root.dir, "*")}, isIndirect: true})
 	}
 	preferred, refusal := pl.usablePlaces(c, candidates, suffix)
 	if len(preferred)+len(others) == 0 {
@@ -94,7 +94,7 @@ func (pl *placer) avoidAppOfApps(c *Change, suffix string, usable []*placement) 
 // checkDirectoriesExist prevents a second Application for Sidecars if the user has added the first before its directory.
 func (pl *placer) checkDirectoriesExist(c *Change, child *tenant) *Refusal {
 	for _, d := range child.peers() {
-		dir := path.Join(pl.top().Key(), d.spec().Source.Path)
+		dir := slashpath.Join(pl.top().Key(), d.spec().Source.Path)
 		isSibling := d.isApplication() && d.parent == pl.declaration(child).deployer
 		if isSibling && strings.Contains(d.Manifest.Name, sidecarsName) && !isDirectory(dir) {
 			return c.refuse("The directory of %s does not exist. Create it with --update %s/.", pl.describe(d), pl.nameOf(dir)).final()

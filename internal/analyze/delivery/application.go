@@ -11,6 +11,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // sidecarsName starts the names of the Application for Sidecars and of its directory.
@@ -43,7 +44,7 @@ func (pl *placer) planApplication(placements []*placement, suffix string) (app *
 	var accepted []*placement
 	for _, p := range waiting {
 		p.deployer = app.deployer
-		p.methods = []method{{kind: appendDocument, file: pl.fileAt(path.Join(app.deployer.root.dir, p.namespace()+"-"+suffix+".yaml"))}}
+		p.methods = []method{{kind: appendDocument, file: pl.fileAt(slashpath.Join(app.deployer.root.dir, p.namespace()+"-"+suffix+".yaml"))}}
 		refusal := pl.checkLiteral(p.Change)
 		if obstacle == "" {
 			refusal = cmp.Or(refusal, pl.checkProject(p))
@@ -104,7 +105,7 @@ func (pl *placer) draftApplication(model *tenant, namespace string) *newApplicat
 			app.spec.wave = max(app.spec.wave, o.syncWave()+1) // the last wave delays nothing
 		}
 	}
-	dir := path.Join(pl.path, app.spec.id.Name)
+	dir := slashpath.Join(pl.path, app.spec.id.Name)
 	app.spec.source.Path = pl.top().At(dir).From(pl.top())
 	controller := *model.Controller
 	controller.Name = app.spec.id.Name
@@ -122,7 +123,7 @@ func (pl *placer) draftApplication(model *tenant, namespace string) *newApplicat
 // sourceOf returns the source from which an Application builds its root. It is empty if the root is not in the repository.
 func (pl *placer) sourceOf(d *deployer) applicationSource {
 	for _, s := range append([]applicationSource{d.spec().Source}, d.spec().Sources...) {
-		if s.Path != "" && pl.realPath(path.Join(pl.top().Key(), s.Path)) == d.root.dir {
+		if s.Path != "" && pl.realPath(slashpath.Join(pl.top().Key(), s.Path)) == d.root.dir {
 			return s
 		}
 	}
@@ -149,7 +150,7 @@ func (pl *placer) applicationName(parent *deployer) string {
 func (pl *placer) placeApplication(app *newApplication) (obstacle string) {
 	parent := app.declaration.deployer
 	dir := app.deployer.root.dir
-	at := pl.rootFor(parent, path.Dir(app.declaration.path))
+	at := pl.rootFor(parent, slashpath.Dir(app.declaration.path))
 	entries, _ := os.ReadDir(dir) // it rarely exists
 	switch {
 	case !hasController(parent), app.spec.source.RepoURL == "":
@@ -169,9 +170,9 @@ func (pl *placer) placeApplication(app *newApplication) (obstacle string) {
 	var refusal *Refusal
 	if at.layout == render.Kustomization {
 		k := pl.kustomizationOf(parent, at.dir)
-		refusal = cmp.Or(pl.cannotWrite(p.Change, parent, k), pl.addFile(p, pl.fileAt(path.Join(at.dir, p.Object.Name+".yaml")), k))
+		refusal = cmp.Or(pl.cannotWrite(p.Change, parent, k), pl.addFile(p, pl.fileAt(slashpath.Join(at.dir, p.Object.Name+".yaml")), k))
 	} else {
-		refusal = pl.addFile(p, pl.fileAt(path.Join(path.Dir(app.declaration.path), p.Object.Name+".yaml")), nil)
+		refusal = pl.addFile(p, pl.fileAt(slashpath.Join(path.Dir(app.declaration.path), p.Object.Name+".yaml")), nil)
 	}
 	if app.spec.model.isGenerated() { // otherwise, the root's project evidently allows Applications
 		refusal = cmp.Or(refusal, pl.checkProject(p))
@@ -196,7 +197,7 @@ func (app *newApplication) obstacleIn(list failures) string {
 func (pl *placer) abandon(app *newApplication, placements []*placement, obstacle string) (refusals []Refusal) {
 	spec := app.spec
 	spec.source.Path = spec.id.Name
-	dir := pl.nameOf(path.Join(pl.top().Key(), spec.source.Path))
+	dir := pl.nameOf(slashpath.Join(pl.top().Key(), spec.source.Path))
 	for _, p := range filter(placements, func(p *placement) bool { return app.serves(p) && p.follows == nil }) {
 		refusal := p.refuse("It needs an Argo CD Application for Sidecars, which cannot be added automatically. %s "+
 			"Write the Sidecars with --update %s/, and add the printed Application in the same commit.", obstacle, dir)

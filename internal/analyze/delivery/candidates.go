@@ -2,12 +2,12 @@ package delivery
 
 import (
 	"cmp"
-	"path"
 	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // candidate is a deployer that might take the new objects of a namespace.
@@ -31,7 +31,7 @@ func (pl *placer) candidatesFor(namespace string) []*candidate {
 		list = append(list, pl.rankRoots(namespace)...)
 	}
 	if pl.general != nil {
-		list = append(list, &candidate{near: &object{deployer: pl.general, path: path.Join(pl.path, "*")}})
+		list = append(list, &candidate{near: &object{deployer: pl.general, path: slashpath.Join(pl.path, "*")}})
 	}
 	return list
 }
@@ -51,7 +51,7 @@ func (pl *placer) rankRoots(namespace string) []*candidate {
 	}
 	slices.SortStableFunc(list, func(a, b *candidate) int { return b.meshed - a.meshed })
 	for _, d := range pl.besideWorkloads[namespace] {
-		list = append(list, &candidate{near: &object{deployer: d, path: path.Join(d.root.dir, "*")}})
+		list = append(list, &candidate{near: &object{deployer: d, path: slashpath.Join(d.root.dir, "*")}})
 	}
 	for _, o := range pl.otherResources(namespace, releases) {
 		if !slices.ContainsFunc(list, func(c *candidate) bool { return c.near.deployer == o.deployer }) {
@@ -142,7 +142,7 @@ func namespaceID(name string) source.ID { return source.ID{Kind: "Namespace", Na
 // drawback is higher for a worse place. Unusable places stay in the list, because their refusals are the last resort.
 func (pl *placer) drawback(c *candidate, namespace string) int {
 	d := c.near.deployer
-	isSharedChart := d.root.layout == render.Chart && len(pl.sharers(d, path.Join(d.root.dir, "Chart.yaml"))) > 0
+	isSharedChart := d.root.layout == render.Chart && len(pl.sharers(d, slashpath.Join(d.root.dir, "Chart.yaml"))) > 0
 	switch {
 	case isSharedChart, d.root.layout == render.NoRoot:
 		return 4

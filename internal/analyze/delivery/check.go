@@ -3,7 +3,6 @@ package delivery
 import (
 	"context"
 	"fmt"
-	"path"
 	"reflect"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/fields"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // failure is a problem that one of some placements causes.
@@ -354,7 +354,7 @@ func (c *comparison) checkAddition(p *placement, diff difference) (id source.ID,
 }
 
 func (c *comparison) transformerRemedy(f *file) string {
-	k := c.kustomizationOf(c.before, path.Dir(f.path))
+	k := c.kustomizationOf(c.before, slashpath.Dir(f.path))
 	if k == nil {
 		return "Exclude the resource from that patch or transformer."
 	}

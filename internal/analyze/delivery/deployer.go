@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -117,9 +118,9 @@ func (sc *scanner) count(d *deployer) {
 // inputsFor returns the inputs through which a deployer can read a file: the file, and each chart that has it as a template.
 func inputsFor(name string) []string {
 	inputs := []string{name}
-	for dir := path.Dir(name); dir != path.Dir(dir); dir = path.Dir(dir) {
+	for dir := slashpath.Dir(name); dir != slashpath.Dir(dir); dir = slashpath.Dir(dir) {
 		if path.Base(dir) == "templates" || path.Base(dir) == "charts" {
-			inputs = append(inputs, path.Join(path.Dir(dir), "Chart.yaml"))
+			inputs = append(inputs, slashpath.Join(path.Dir(dir), "Chart.yaml"))
 		}
 	}
 	return inputs
@@ -135,7 +136,7 @@ func (d *deployer) includes(other *deployer) bool {
 		return d.key == other.key
 	}
 	for name := range other.reads {
-		if path.Dir(name) == other.root.dir && d.readsFile(name) {
+		if slashpath.Dir(name) == other.root.dir && d.readsFile(name) {
 			return true
 		}
 	}
@@ -169,7 +170,7 @@ func (inv *inventory) sharers(d *deployer, names ...string) []*deployer {
 // sharersOfDirectory returns the other deployers that would read a new file in a directory of plain files.
 func (inv *inventory) sharersOfDirectory(d *deployer, dir string) []*deployer {
 	if _, isKnown := d.directorySharers[dir]; !isKnown {
-		names := filter(slices.Sorted(maps.Keys(d.reads)), func(name string) bool { return path.Dir(name) == dir })
+		names := filter(slices.Sorted(maps.Keys(d.reads)), func(name string) bool { return slashpath.Dir(name) == dir })
 		d.directorySharers[dir] = inv.sharers(d, names...)
 	}
 	return d.directorySharers[dir]

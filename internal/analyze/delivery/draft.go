@@ -12,6 +12,7 @@ import (
 	kyaml "sigs.k8s.io/yaml"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 	"github.com/mesh-audit/mesh-audit/internal/shared/yamledit"
 )
@@ -101,7 +102,7 @@ func (s *stage) apply(d *draft, p *placement, m method) (err error) {
 			p.text, err = annotated(p.Manifest, s.syncAnnotations(p))
 		} else {
 			p.text = p.Manifest
-			s.draftOf(s.fileAt(path.Join(p.createsDirectory, "README.md")), p).texts[0] = directoryReadme
+			s.draftOf(s.fileAt(slashpath.Join(p.createsDirectory, "README.md")), p).texts[0] = directoryReadme
 		}
 	case editHosts:
 		if d.hosts[m.position.document] == nil {
@@ -185,12 +186,12 @@ func (s *stage) removeIfEmpty(d *draft) {
 		}
 	}
 	owner := d.placements[0].deployer
-	for dir := path.Dir(d.path); s.contains(dir) && dir != path.Dir(dir); dir = path.Dir(dir) {
+	for dir := slashpath.Dir(d.path); s.contains(dir) && dir != slashpath.Dir(dir); dir = slashpath.Dir(dir) {
 		k := s.kustomizationOf(owner, dir)
 		if k == nil {
 			continue
 		}
-		isEntry := func(item any) bool { return path.Join(dir, fmt.Sprint(item)) == d.path }
+		isEntry := func(item any) bool { return slashpath.Join(dir, fmt.Sprint(item)) == d.path }
 		if resources := itemsAt(k.kustomizationFields(), "resources"); slices.ContainsFunc(resources, isEntry) {
 			if s.cannotWrite(&Change{}, owner, k) != nil {
 				return

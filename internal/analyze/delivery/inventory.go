@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"maps"
-	"path"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // inventory records what the repository deploys.
@@ -46,7 +46,7 @@ func (inv *inventory) top() source.Path {
 		dir = inv.realPath(slices.Concat(inv.options.Input.Filenames, inv.options.Input.Kustomizations, []string{"."})[0])
 	}
 	for !isDirectory(dir) {
-		dir = path.Dir(dir)
+		dir = slashpath.Dir(dir)
 	}
 	return source.Open(nil, dir).Root()
 }

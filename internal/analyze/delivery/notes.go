@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 func (s *stage) noteOnSharing(p *placement) string {
@@ -34,7 +35,7 @@ func (s *stage) noteOnDeployer(p *placement) string {
 	case p.Delete && d.noPruning() != "":
 		return d.noPruning() + ", so delete the removed resources from the cluster yourself."
 	case d.Controller.Kind == reconciler.FluxHelmRelease && d.root.layout == render.Chart:
-		return "Raise the version in " + s.nameOf(path.Join(d.root.dir, "Chart.yaml")) +
+		return "Raise the version in " + s.nameOf(slashpath.Join(d.root.dir, "Chart.yaml")) +
 			". Otherwise, Flux does not deploy the edit, unless reconcileStrategy is Revision."
 	case d.Controller.Kind == reconciler.ArgoApplication && p.existing == nil && s.projectOf(d) == nil:
 		if !slices.ContainsFunc(d.Documents, func(doc source.Document) bool { return doc.Group == p.Object.Group }) {
@@ -72,7 +73,7 @@ func (s *stage) noteOnUndeployedTarget() string {
 
 // enclosingKustomization returns the path of the kustomization beside the target, or "".
 func (w *workTree) enclosingKustomization() string {
-	k := kustomize.File(source.Open(nil, path.Dir(w.path)))
+	k := kustomize.File(source.Open(nil, slashpath.Dir(w.path)))
 	if k.IsZero() {
 		return ""
 	}

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"maps"
 	"os"
-	"path"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // maxPlaces limits the deployers that are tried for a new object, because each attempt renders the repository.
@@ -83,7 +83,7 @@ func (pl *placer) addFiles(p *placement, place *candidate, suffix string) *Refus
 	if d.Failure != "" {
 		return p.refuse("Its deployer, %s, cannot be rendered: %s. Fix that first.", pl.describe(d), d.Failure)
 	}
-	at := pl.rootFor(d, path.Dir(near.path))
+	at := pl.rootFor(d, slashpath.Dir(near.path))
 	if supplied := cmp.Or(at.namespace, pl.namespaceOfTargetFile(p.namespace())); supplied != "" && supplied != p.namespace() {
 		if place.isIndirect {
 			return p.refuse("Its releases are declared by %s, which moves every resource to namespace %s. %s",
@@ -103,30 +103,30 @@ func (pl *placer) addFiles(p *placement, place *candidate, suffix string) *Refus
 	case render.NoRoot:
 		return pl.refuseOutside(p.Change, d)
 	case render.Chart:
-		return pl.addFile(p, pl.fileAt(path.Join(at.dir, "templates", name)), nil)
+		return pl.addFile(p, pl.fileAt(slashpath.Join(at.dir, "templates", name)), nil)
 	case render.Kustomization:
 		k := pl.kustomizationOf(d, at.dir)
 		if refusal := pl.cannotWrite(p.Change, d, k); refusal != nil {
 			return refusal
 		}
-		return pl.addFile(p, pl.fileAt(path.Join(at.dir, name)), k)
+		return pl.addFile(p, pl.fileAt(slashpath.Join(at.dir, name)), k)
 	case render.PlainFiles:
 	}
 	if sharers := pl.sharersOfDirectory(d, at.dir); len(sharers) > 0 {
 		return pl.refuseShared(p.Change, d, pl.nameOf(at.dir), sharers)
 	}
 	if pl.needsKustomization(d) {
-		return pl.addFile(p, pl.fileAt(path.Join(at.dir, p.namespace()+".yaml")), pl.fileAt(path.Join(at.dir, "kustomization.yaml")))
+		return pl.addFile(p, pl.fileAt(slashpath.Join(at.dir, p.namespace()+".yaml")), pl.fileAt(slashpath.Join(at.dir, "kustomization.yaml")))
 	}
 	if d.evidence().isAssumed() && p.belongsWithSidecars() && !place.isIndirect {
-		short := path.Join(at.dir, p.namespace())
+		short := slashpath.Join(at.dir, p.namespace())
 		if isRegularFile(short+".yml") && !isRegularFile(short+".yaml") {
 			pl.addFile(p, pl.fileAt(short+".yml"), nil)
 		} else {
 			pl.addFile(p, pl.fileAt(short+".yaml"), nil)
 		}
 	}
-	return pl.addFile(p, pl.fileAt(path.Join(at.dir, name)), nil)
+	return pl.addFile(p, pl.fileAt(slashpath.Join(at.dir, name)), nil)
 }
 
 // needsKustomization reports a new directory in a kustomization, which can list only a directory that has one too.
@@ -171,7 +171,7 @@ func (pl *placer) rootFor(d *deployer, dir string) root {
 	if d.root.layout == render.PlainFiles && pl.contains(dir) {
 		nested = root{dir, render.PlainFiles, d.root.namespace}
 	}
-	for ; pl.contains(dir) && dir != path.Dir(dir); dir = path.Dir(dir) {
+	for ; pl.contains(dir) && dir != slashpath.Dir(dir); dir = slashpath.Dir(dir) {
 		if k := pl.kustomizationOf(d, dir); k != nil {
 			own, _ := k.kustomizationFields()["namespace"].(string)
 			nested = root{dir, render.Kustomization, cmp.Or(d.root.namespace, own)}

@@ -8,6 +8,8 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 func (pl *placer) placeEdit(c *Change, o *object) (*placement, *Refusal) {
@@ -163,7 +165,7 @@ func (pl *placer) findPatchOfHosts(o *object, rendered []any) (m method, found b
 		if _, _, inline, _ := parseDocument(text); len(inline) == 1 && setsHosts(&inline[0], fieldsAt(patch, "target")) {
 			m = method{kind: editInlinePatch, file: k, patch: i}
 		}
-		if at := path.Join(path.Dir(k.path), name); isRegularFile(at) {
+		if at := slashpath.Join(path.Dir(k.path), name); isRegularFile(at) {
 			f := pl.fileAt(pl.realPath(at))
 			for j, d := range f.documents {
 				if len(d.manifests) == 1 && setsHosts(&d.manifests[0], fieldsAt(patch, "target")) {

@@ -3,7 +3,6 @@ package delivery
 import (
 	"cmp"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 
@@ -11,6 +10,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/appset"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // Argo CD fails the whole sync of an Application if its project forbids one resource.
@@ -38,7 +38,7 @@ func (inv *inventory) projectOf(d *deployer) *object {
 	if related := filter(versions, func(o *object) bool { return o.deployer.topmost() == d.topmost() }); len(related) > 0 {
 		versions = related
 	}
-	for dir := inv.realPath(d.Manifest.Source.File); dir != path.Dir(dir); dir = path.Dir(dir) {
+	for dir := inv.realPath(d.Manifest.Source.File); dir != slashpath.Dir(dir); dir = slashpath.Dir(dir) {
 		if near := filter(versions, func(o *object) bool { return source.Contains(dir, o.path) }); len(near) > 0 {
 			return near[0]
 		}

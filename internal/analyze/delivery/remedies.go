@@ -2,12 +2,12 @@ package delivery
 
 import (
 	"fmt"
-	"path"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // Each refusal names a path or an edit after which the command succeeds.
@@ -30,7 +30,7 @@ func (pl *placer) noDeployer(c *Change) *Refusal {
 	}
 	for _, v := range filter(pl.views, func(v *view) bool { return pl.selected == nil || v == pl.selected }) {
 		for _, t := range filter(v.tenants[c.namespace()].preferring(isConfirmed), (*tenant).isRelease) {
-			if t.root.layout != render.Chart || len(pl.sharers(t.deployer, path.Join(t.root.dir, "Chart.yaml"))) > 0 {
+			if t.root.layout != render.Chart || len(pl.sharers(t.deployer, slashpath.Join(t.root.dir, "Chart.yaml"))) > 0 {
 				return c.skip("Nothing in %s deploys the workloads of namespace %s. %s", pl.label(), c.namespace(), pl.aroundChart(c, t.deployer))
 			}
 		}

@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // separateDirectory is a directory for nothing but one environment's Sidecars. It is the remedy of last resort.
@@ -53,9 +53,9 @@ func (pl *placer) chooseSeparateDirectory(ctx context.Context) (*separateDirecto
 	if environment := (Environments{pl.inventory}).Selected(); environment != "" {
 		base += "-" + notInNames.ReplaceAllString(strings.ToLower(environment), "-")
 	}
-	dir := path.Join(pl.top().Key(), base)
+	dir := slashpath.Join(pl.top().Key(), base)
 	for n := 2; pl.hasOtherUse(dir); n++ {
-		dir = path.Join(pl.top().Key(), fmt.Sprintf("%s-%d", base, n))
+		dir = slashpath.Join(pl.top().Key(), fmt.Sprintf("%s-%d", base, n))
 	}
 	return pl.probe(ctx, dir)
 }
@@ -76,7 +76,7 @@ const probeManifest = "{apiVersion: networking.istio.io/v1, kind: Sidecar, metad
 // probe renders every view with a Sidecar in a directory, because only that shows which deployers would read it.
 func (pl *placer) probe(ctx context.Context, name string) (*separateDirectory, error) {
 	dir := &separateDirectory{path: name}
-	staged := source.NewStaged(map[string][]byte{path.Join(name, "probe.yaml"): []byte(probeManifest)})
+	staged := source.NewStaged(map[string][]byte{slashpath.Join(name, "probe.yaml"): []byte(probeManifest)})
 	readsDirectory := func(d *deployer) bool {
 		isInside := func(input string) bool { return source.Contains(name, input) }
 		return slices.ContainsFunc(slices.Collect(maps.Keys(d.reads)), isInside)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"path"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -75,7 +74,7 @@ func (sc *scanner) countValuesFiles(d *deployer) {
 	for _, at := range files {
 		if name := sc.realPath(at.Key()); len(files) > 1 && !d.reads[name] {
 			release := &result.Ref{Kind: "the release with", Name: at.Base(), Source: result.Source{File: name}}
-			chart := path.Join(d.root.dir, "Chart.yaml")
+			chart := slashpath.Join(d.root.dir, "Chart.yaml")
 			sc.count(sc.newDeployer(&view{}, &render.Deployer{Controller: release, Root: d.Root, Inputs: []string{chart}}))
 		}
 	}
@@ -90,7 +89,7 @@ func (sc *scanner) findTwin(d *deployer) {
 	for name := range d.reads {
 		for _, other := range sc.readers[name] {
 			isOtherEnvironment := other.view.environment != "" && d.view.environment != ""
-			mightDeployRoot := !isOtherEnvironment && other.view != d.view && path.Dir(name) == d.root.dir
+			mightDeployRoot := !isOtherEnvironment && other.view != d.view && slashpath.Dir(name) == d.root.dir
 			isEvidence := !other.isAssumed() || other.root.dir != d.root.dir && source.Contains(other.root.dir, d.root.dir)
 			if isEvidence && mightDeployRoot && !slices.Contains(candidates, other) {
 				candidates = append(candidates, other)
@@ -181,7 +180,7 @@ func (d *deployer) isBootstrapCopy(other *deployer) bool {
 	if d.key == other.key {
 		return d.parent != nil && other.parent != nil && d.parent.isBootstrapCopy(other.parent)
 	}
-	own := path.Dir(source.RealPath(d.Manifest.Source.File))
-	others := path.Dir(source.RealPath(other.Manifest.Source.File))
+	own := slashpath.Dir(source.RealPath(d.Manifest.Source.File))
+	others := slashpath.Dir(source.RealPath(other.Manifest.Source.File))
 	return own != others && source.Contains(own, d.root.dir) && source.Contains(others, d.root.dir)
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/validation"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // Sidecar is a Sidecar resource of the mesh.
@@ -149,7 +149,7 @@ func (r *Repository) Sidecars() Sidecars {
 
 // maintains reports whether the target defines, builds or patches a Sidecar.
 func (inv *inventory) maintains(o *object) bool {
-	isRootBesideFile := !o.deployer.isPlain() && !inv.IsDir && path.Dir(inv.path) == o.deployer.root.dir
+	isRootBesideFile := !o.deployer.isPlain() && !inv.IsDir && slashpath.Dir(inv.path) == o.deployer.root.dir
 	return inv.isInTarget(o) || isRootBesideFile
 }
 

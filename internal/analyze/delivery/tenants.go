@@ -2,7 +2,6 @@ package delivery
 
 import (
 	"cmp"
-	"path"
 	"slices"
 	"strings"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // tenant is a deployer that has workloads in a namespace, or a source that is not rendered.
@@ -34,7 +34,7 @@ func (t *tenant) isRelease() bool {
 // declaration returns the manifest that declares a release, in the nearest deployer that has a root. It can be nil.
 func (w *workTree) declaration(t *tenant) *object {
 	if t.root.layout == render.Kustomization || t.root.layout == render.PlainFiles { // it has helmCharts, or several sources
-		return &object{deployer: t.deployer, path: path.Join(t.root.dir, "*")}
+		return &object{deployer: t.deployer, path: slashpath.Join(t.root.dir, "*")}
 	}
 	for d := t.deployer; d.parent != nil; d = d.parent {
 		if d.parent.root.layout != render.NoRoot {

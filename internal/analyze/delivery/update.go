@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/gitignore"
+	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -229,7 +229,7 @@ func (u *Update) Write() error {
 	}
 	var undo []func() error
 	for _, d := range u.drafts {
-		if dir := path.Dir(d.path); u.createsDirectory && os.Mkdir(dir, 0o777) == nil { // otherwise it exists, or the write fails
+		if dir := slashpath.Dir(d.path); u.createsDirectory && os.Mkdir(dir, 0o777) == nil { // otherwise it exists, or the write fails
 			undo = append(undo, func() error { return os.Remove(dir) })
 		}
 		restore, err := d.write()

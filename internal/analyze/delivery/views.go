@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"path"
 	"path/filepath"
 	"slices"
 
@@ -152,7 +151,7 @@ func (sc *scanner) isActive(d *deployer) bool {
 			return true
 		}
 	}
-	wouldReadTarget := d.readsFile(sc.path) || sc.IsDir && d.readsFile(path.Join(sc.path, "*"))
+	wouldReadTarget := d.readsFile(sc.path) || sc.IsDir && d.readsFile(slashpath.Join(sc.path, "*"))
 	return sc.hasRootInTarget(d) || wouldReadTarget
 }
 
@@ -232,12 +231,12 @@ func (sc *scanner) viewSurroundings(ctx context.Context) (*view, error) {
 	dir := top.Key()
 	switch {
 	case !sc.isEverywhere && sc.local.Contains(sc.path): // only other ignored files can refer to the target
-		for dir = sc.path; sc.local.Contains(path.Dir(dir)); {
-			dir = path.Dir(dir)
+		for dir = sc.path; sc.local.Contains(slashpath.Dir(dir)); {
+			dir = slashpath.Dir(dir)
 		}
 	case top.InGit():
 	case !sc.IsDir && !sc.options.Repairs && !sc.inputHasRoots():
-		dir = path.Dir(sc.path)
+		dir = slashpath.Dir(sc.path)
 		if kustomize.File(top.At(dir)).IsZero() {
 			return &view{}, nil
 		}
@@ -312,7 +311,7 @@ func (sc *scanner) findGeneralDeployer() {
 	}
 	dir := sc.path
 	if !sc.IsDir {
-		dir = path.Dir(sc.path)
+		dir = slashpath.Dir(sc.path)
 	}
 	layout := render.Root{Dir: source.Open(nil, ".").At(dir), Layout: render.PlainFiles}
 	sc.general = sc.newDeployer(&view{}, &render.Deployer{Root: layout, Selected: true})

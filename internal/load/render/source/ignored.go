@@ -116,7 +116,9 @@ func (i *Ignored) isInDownloadedChart(name string) bool {
 	}
 	for dir := slashpath.Dir(name); dir != i.root; dir = slashpath.Dir(dir) {
 		// Kustomize unpacks a chart to NAME-VERSION/NAME.
-		if metadata := slashpath.Join(dir, "Chart.yaml"); (hasCharts(slashpath.Dir(dir)) || hasCharts(slashpath.Dir(slashpath.Dir(dir)))) && i.isIgnored(metadata) {
+		parent := slashpath.Dir(dir)
+		metadata := slashpath.Join(dir, "Chart.yaml")
+		if (hasCharts(parent) || hasCharts(slashpath.Dir(parent))) && i.isIgnored(metadata) {
 			if _, err := os.Lstat(metadata); err == nil {
 				return true
 			}
