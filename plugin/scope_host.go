@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
@@ -101,6 +102,9 @@ func (q hostQuestion) answer(g *global, in *input.Mesh) error {
 	}
 	a := computed.Audit
 	a.Diagnostics = in.Diagnostics
+	if len(a.Proxies) == 0 && (q.selected.Namespace != "" || q.selected.Labels != nil) {
+		g.notef("%s. Omit -n and -l to see who receives the host.", noneOf(&q.selected, a.Mesh.Proxies))
+	}
 	dependencies := dependency.New(computed.Mesh(), q.seen)
 	var reports []*result.HostReport
 	reporter := hostreport.New(computed)
@@ -112,6 +116,9 @@ func (q hostQuestion) answer(g *global, in *input.Mesh) error {
 		}
 		if q.misuse != nil {
 			return q.misuse
+		}
+		if hostname.IsWildcard(host) && !hostname.IsWildcard(name) {
+			g.notef("note: only wildcards cover %s. Showing the most specific one.", name)
 		}
 		h := reporter.Report(host)
 		h.Context = g.context

@@ -47,7 +47,8 @@ func printHost(w *textui.Printer, h *result.HostReport, all bool) {
 	if h.Cost != nil {
 		printHostPush(w, h.Cost)
 	}
-	if h.Known > 0 {
+	hasFailingRoute := slices.ContainsFunc(h.Groups, func(g result.HostGroup) bool { return len(g.MissingClusters) > 0 })
+	if h.Need != nil && (len(h.Need.Clients) > 0 || h.Known > 0 && !hasFailingRoute) {
 		printNeed(w, h.Need, all)
 	}
 }
@@ -91,7 +92,7 @@ func missingClusterText(g *result.HostGroup) string {
 	if g.Counts.CDS == 0 {
 		return "no cluster"
 	}
-	return "no cluster " + listText(g.MissingClusters, namedClients)
+	return "no cluster " + unseen.Reword(listText(g.MissingClusters, namedClients))
 }
 
 func printDefinitions(w *textui.Printer, h *result.HostReport, all bool) {

@@ -96,7 +96,7 @@ func (p *Pass) judgeSuspect(s *suspect, known map[endKey]*deadEnd) *deadEnd {
 	} else {
 		causes = p.Causes.NoEndpoints(at, s.cluster)
 	}
-	if len(causes) == 0 || p.isPlaceholder(causes[0].Object) {
+	if len(causes) == 0 || p.restsOnPlaceholder(causes[0], at) {
 		return nil
 	}
 	k := endKey{suspectKey{s.cluster, s.route}, causes[0].Object, causes[0].Field, causes[0].Word}

@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/cause"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
 
 var subsetUndefined = &Rule{
@@ -29,7 +30,7 @@ var subsetUndefined = &Rule{
 			if d.causes[0].Word != cause.UnknownSubset || !p.hiddenRule(d).IsZero() {
 				continue
 			}
-			if !p.holds(d.Host) {
+			if !p.knowsSubsets(d) {
 				p.NotJudged(d.route, "no DestinationRule in the input defines subset %s of %s", d.Subset, d.Host)
 				continue
 			}
@@ -48,7 +49,7 @@ var subsetUndefined = &Rule{
 			reported := p.reportDeadEnd(result.Finding{
 				Object: to.object, Field: to.field, Symptom: symptom(first[l].outcome), Fix: append(to.subsets(view, l.host, first[l].Subset), p.newRule(first[l], subsets[l])...),
 				Message: fmt.Sprintf("no DestinationRule defines subset %s of %s", strings.Join(subsets[l], ", "), l.host),
-				Cause:   definedSubsets(subsetsOf(view, l.host)),
+				Cause:   definedSubsets(subsetsOf(view, l.host)), Assumed: p.isAssumedService(view, l.host),
 			}, first[l], groups[l]...)
 			reported.subjects = slices.Sorted(slices.Values(subsets[l]))
 		}
@@ -68,6 +69,17 @@ var subsetUndefined = &Rule{
 		}
 		p.mirrorsNowhere()
 	},
+}
+
+// knowsSubsets reports whether the input would have the DestinationRule for a dead end. The repository of an assumed Service
+// can have it too, unless the input already has one, or the Service is that of a gateway. Gateway charts have no DestinationRule.
+func (p *Pass) knowsSubsets(d *deadEnd) bool {
+	view := p.Proxy(d.groups[0]).View
+	if !p.isAssumedService(view, d.Host) {
+		return p.holds(d.Host)
+	}
+	_, isBackend := inventory.AssumedBackend(p.Mesh.Snapshot, d.Host)
+	return !isBackend || d.causes[0].Object.Kind == "DestinationRule"
 }
 
 func definedSubsets(defined []string) string {

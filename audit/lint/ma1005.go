@@ -29,7 +29,7 @@ var subsetHidden = &Rule{
 					why = other.Text
 				}
 			}
-			f := result.Finding{Object: has, Symptom: symptom(d.outcome), Field: "spec.host"}
+			f := result.Finding{Object: has, Symptom: symptom(d.outcome), Field: "spec.host", Assumed: p.isPlaceholder(c.Object)}
 			f.Message = fmt.Sprintf("subset %s is defined in a DestinationRule that does not apply to the route's clients", d.Subset)
 			f.Cause = fmt.Sprintf("%s routes to this subset. %s", refText(d.route), sentence(why))
 			if c.Object.Kind == "DestinationRule" {

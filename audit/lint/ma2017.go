@@ -18,7 +18,7 @@ var portSettingUnused = &Rule{
 		for _, view := range p.Mesh.Views {
 			for _, rule := range view.DestinationRules {
 				services := view.ServicesByHost(view.ResolveHost(rule.Spec.GetHost(), rule.Namespace))
-				if rule.MadeOf != nil || len(services) == 0 {
+				if rule.MadeOf != nil || len(services) == 0 || p.isAssumedService(view, services[0].Host) { // its ports are guesses
 					continue
 				}
 				p.portSettings(rule, services, "spec.trafficPolicy", rule.Spec.GetTrafficPolicy())

@@ -3,21 +3,40 @@ package lint
 import (
 	"slices"
 
+	"github.com/mesh-audit/mesh-audit/audit/cause"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
 // isPlaceholder reports whether an object only represents a resource that is missing from the input.
 func (p *Pass) isPlaceholder(ref result.Ref) bool { return p.metaOf(ref).Placeholder() }
+
+// restsOnPlaceholder reports whether a dead end might only result from an assumption. The subsets of an assumed Service are
+// not assumed, but nothing shows that a namespace which the input never mentions uses them.
+func (p *Pass) restsOnPlaceholder(c result.Cause, client *mesh.Proxy) bool {
+	lacksRule := c.Word == cause.UnknownSubset && c.Object.Kind == "Service" && client.Namespace != unseen.OtherNamespace
+	return p.isPlaceholder(c.Object) && !lacksRule
+}
+
+// isAssumedService reports whether only a placeholder defines a host.
+func (p *Pass) isAssumedService(view *mesh.View, host string) bool {
+	services := view.ServicesByHost(host)
+	return len(services) > 0 && !slices.ContainsFunc(services, func(svc *mesh.Service) bool { return !p.isPlaceholder(svc.Ref) })
+}
 
 // isAssumedSidecar relies on every other idle pod having an owner.
 func isAssumedSidecar(g *result.Group) bool { return g.Proxies == 0 && g.Workload == "" }
 
 // weighAssumedSidecars marks a finding that affects only assumed sidecars, and keeps it from being an error.
 func (f *finding) weighAssumedSidecars() {
+	if f.Assumed {
+		f.markAssumed()
+	}
 	for g := range f.touched {
 		if !isAssumedSidecar(g) {
 			return

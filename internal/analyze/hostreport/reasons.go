@@ -169,6 +169,9 @@ func (x *explainer) whyNoCluster(p *mesh.Proxy, config *hostxds.Config) result.C
 		return known
 	}
 	causes := slices.DeleteFunc(slices.Clone(x.causes.NoCluster(p, key.name, 0)), func(c result.Cause) bool { return x.isRoute(c.Object) })
+	if len(causes) > 1 && causes[0].Word == cause.UnknownSubset && causes[0].Object == svc.Ref { // the next one names the unused rule
+		causes = causes[1:]
+	}
 	found := *cmp.Or(first(causes), &result.Cause{Object: svc.Ref, Text: "istiod generates no cluster " + key.name + " for the proxy"})
 	if p.Kind == mesh.SidecarProxy {
 		x.missing[key] = found
