@@ -24,8 +24,8 @@ type EndedCall struct {
 // EndedCalls returns the calls that DropEndedCalls has removed. The caller must not modify them.
 func (s *Seen) EndedCalls() []EndedCall { return s.ended }
 
-// MightRecur returns the records of the ended calls of the last 400 days. A series lasts as long as its pod, so one request a year
-// can look like a daily call that has ended. The caller must not modify them.
+// MightRecur returns the records of the ended calls that were not absent for 400 consecutive days with metrics. A series lasts as long as
+// its pod, so one request a year can look like a daily call that has ended. The caller must not modify them.
 func (s *Seen) MightRecur() []Record { return s.mightRecur }
 
 // callKey groups the records of both reporters, and of all ports and routes.
@@ -59,11 +59,11 @@ func (s *Seen) DropEndedCalls(files []string) {
 		sightings := calls[r.call()]
 		isFirstRecord := sightings[0].record == r
 		mustStay := slices.ContainsFunc(sightings, func(seen callSighting) bool { return !isOld(*seen.sighting) })
-		if isFirstRecord && !mustStay && reports.showEnd(sightings) {
+		if isFirstRecord && !mustStay && reports.showEnd(sightings, requiredAbsence(daysOf(sightings))) {
 			dropped[r.call()] = true
 			s.ended = append(s.ended, EndedCall{r.client(), r.Host, daysOf(sightings).End().Add(-time.Second).UTC()})
 		}
-		if dropped[r.call()] && end.Sub(daysOf(sightings).End()) < rareAbsence {
+		if dropped[r.call()] && !reports.showEnd(sightings, rareAbsence) {
 			s.mightRecur = append(s.mightRecur, *r)
 		}
 	}
@@ -93,7 +93,7 @@ func requiredAbsence(days timeline.Set) time.Duration {
 }
 
 // showEnd reports whether the proxies that recorded a call have reported long enough without it, for each protocol and cluster.
-func (d *reportingDays) showEnd(sightings []callSighting) bool {
+func (d *reportingDays) showEnd(sightings []callSighting, absence time.Duration) bool {
 	used := daysOf(sightings)
 	for _, seen := range sightings {
 		var witnessed timeline.Set
@@ -103,7 +103,7 @@ func (d *reportingDays) showEnd(sightings []callSighting) bool {
 				witnessed = witnessed.Union(d.wouldRecord(other))
 			}
 		}
-		if witnessed.After(used.End()).Longest() < requiredAbsence(used) {
+		if witnessed.After(used.End()).Longest() < absence {
 			return false
 		}
 	}

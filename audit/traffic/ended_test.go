@@ -104,3 +104,36 @@ func TestConflictMarkers(t *testing.T) {
 		}
 	}
 }
+
+// A yearly call can fall in a gap of the metrics. The last call was 420 days ago.
+func TestCallMightRecurAfterGap(t *testing.T) {
+	end := time.Date(2026, time.March, 31, 12, 0, 0, 0, time.UTC)
+	days := func(first, last int) timeline.Set {
+		return timeline.Days(end.AddDate(0, 0, -first), end.AddDate(0, 0, -last))
+	}
+	call := func(server string) []byte {
+		return fmt.Appendf(nil, `{"reporter":"source","source_workload_namespace":"shop","source_workload":"web",`+
+			`"request_protocol":"http","destination_service":"%s.shop.svc.cluster.local"}`, server)
+	}
+	for name, c := range map[string]struct {
+		scraped    timeline.Set
+		mightRecur bool
+	}{
+		"no gap":                 {days(500, 0), false},
+		"400 days after the gap": {days(500, 410).Union(days(399, 0)), false},
+		"399 days after the gap": {days(500, 410).Union(days(398, 0)), true},
+		"a gap of 41 days":       {days(500, 301).Union(days(259, 0)), true},
+	} {
+		var file savedtraffic.File
+		file.Data.Result = []savedtraffic.Series{{Metric: call("tax"), Days: days(480, 420)}, {Metric: call("cart"), Days: c.scraped}}
+		var seen traffic.Seen
+		err := seen.ReadNamed("saved", bytes.NewReader(file.Bytes()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		seen.DropEndedCalls([]string{"saved"})
+		if len(seen.EndedCalls()) != 1 || (len(seen.MightRecur()) > 0) != c.mightRecur {
+			t.Errorf("%s: ended %v, might recur %v", name, seen.EndedCalls(), seen.MightRecur())
+		}
+	}
+}

@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
 )
 
 // evidence is what the mesh and the traffic data show about the hosts that each client uses. It is read-only once built.
@@ -71,6 +72,8 @@ func (e *hostEvidence) add(r *dependency.Record, own bool) {
 		e.external.add(r.Host, r.Reason())
 	case r.Kind != dependency.Observed, r.Weak:
 		e.declared.add(r.Host, r.Reason())
+	case r.HasEnded && r.Idle >= 400*timeline.Day:
+		e.related.add(r.Host, "observed before a gap in the metrics")
 	case r.HasEnded:
 		e.related.add(r.Host, "observed in the last 400 days")
 	case !own:
