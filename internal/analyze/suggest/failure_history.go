@@ -16,6 +16,9 @@ const (
 
 const daysPerWeek = 7
 
+// minimumPauses is the number of pauses in two weeks that shows a failure to come and go.
+const minimumPauses = 3
+
 // untilLastFailure removes the days after the latest run.
 func (h failureHistory) untilLastFailure() failureHistory {
 	return h[:strings.LastIndexByte(string(h), failedDay)+1]
@@ -30,20 +33,47 @@ func (h failureHistory) runStart() int {
 // endsWithOldFailure reports whether the last run continues a failure that is as old as the data, or older than the first Sidecar.
 // Such a failure must have kept its rhythm, so that it cannot hide a later one. The history must end with a failed day.
 func (h failureHistory) endsWithOldFailure(daysBeforeSidecar int) bool {
-	if h.runStart() < daysBeforeSidecar {
+	if h.runStart() < daysBeforeSidecar || !strings.ContainsRune(string(h), clearDay) {
 		return true
 	}
 	if h[0] == failedDay { // on the oldest day that Prometheus keeps, every counter looks new
 		h = failureHistory(unknownDay) + h[1:]
 	}
-	return h.keepsRhythm(0) || daysBeforeSidecar > 0 && h.keepsRhythm(daysBeforeSidecar)
+	return h.isDailySince(daysBeforeSidecar) || h.keepsRhythm(0) || daysBeforeSidecar > 0 && h.keepsRhythm(daysBeforeSidecar)
+}
+
+// isDailySince reports whether a daily failure has continued since the start of the data, or since the day before the first Sidecar.
+// Traffic has stopped only after more than a day without it, so single clear days do not end the failure.
+func (h failureHistory) isDailySince(daysBeforeSidecar int) bool {
+	const stopped = string(clearDay) + string(clearDay)
+	afterStop := strings.LastIndex(string(h), stopped) + 1
+	start := afterStop + strings.IndexByte(string(h[afterStop:]), failedDay)
+	isAsOldAsData := !strings.ContainsRune(string(h[:start]), clearDay)
+	precedesSidecar := start < daysBeforeSidecar && h[daysBeforeSidecar-1] != clearDay
+	return (isAsOldAsData || precedesSidecar) && !h[start:].beginsWithSchedule()
+}
+
+// beginsWithSchedule reports whether the clear days of the first two weeks are a pattern, which a later outage would break.
+func (h failureHistory) beginsWithSchedule() bool {
+	early := h[:min(len(h), 2*daysPerWeek)]
+	pauses := strings.Count(string(early), string(clearDay))
+	return pauses >= minimumPauses || pauses > 1 && early.repeatsFirstWeek()
+}
+
+// onset returns the first day of the new failure with which the history ends. That of a weekly task has several runs.
+func (h failureHistory) onset(daysBeforeSidecar int) int {
+	start := h.runStart()
+	earlier := h[:start].untilLastFailure()
+	if earlier == "" || start-len(earlier) >= daysPerWeek || earlier.endsWithOldFailure(daysBeforeSidecar) {
+		return start
+	}
+	return earlier.onset(daysBeforeSidecar)
 }
 
 // keepsRhythm compares the history with the days before a day, or with its first days if it has too few of those.
 func (h failureHistory) keepsRhythm(day int) bool {
 	from := func(earlierDays int) failureHistory { return h[max(day-earlierDays, 0):] }
-	isUninterrupted := !strings.ContainsRune(string(h), clearDay)
-	return isUninterrupted || from(daysPerWeek).isWeekly() || from(2*daysPerWeek).isIrregular()
+	return from(daysPerWeek).isWeekly() || from(2*daysPerWeek).isIrregular()
 }
 
 // isWeekly reports whether the weekdays that failed first have failed in every week. Neither the last run nor all earlier runs
@@ -75,7 +105,6 @@ func (h failureHistory) isWeekly() bool {
 // isIrregular reports whether a failure came and went in its first two weeks without following the days of the week,
 // and whether its later pauses and its last run are at most twice as long as those of that time.
 func (h failureHistory) isIrregular() bool {
-	const minimumPauses = 3
 	runStart := h.runStart()
 	early := h[:min(runStart, 2*daysPerWeek)]
 	pauses := failureHistory(strings.Trim(string(early), string(clearDay)+string(unknownDay))).lengthsOf(clearDay)

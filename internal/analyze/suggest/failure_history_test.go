@@ -39,12 +39,29 @@ func TestOldFailures(t *testing.T) {
 		"older than the Sidecar":        {"....xx|x xxxxxxx", true},
 		"as old as the Sidecar":         {"......|x xxxxxxx", false},
 		"before and after the Sidecar":  {"...xxxx .|....x", false},
+		"one quiet day":                 {"xxxxxxx xx.xxxx xxxxxxx", true},
+		"two separate quiet days":       {"xxxx.xx xx.xxxx xxxxx.x", true},
+		"quiet days around a gap":       {"xxxxxxx xx.???? ???.xxx", true},
+		"a quiet day after the Sidecar": {"....xx|x xxx.xxx", true},
+		"a quiet day in an outage":      {"...xxxx xxx.xxx", false},
+		"a blip before the Sidecar":     {"....x.|x xxxxxxx", false},
+		"six weekdays, then an outage":  {"xxxxxx. xxxxxx. xxxxxxx", false},
+		"alternating, then an outage":   {"xx.x.x. x.x.x.x .xxxxxx", false},
 		"weekly before the Sidecar":     {"....... ...x..|. ...x... ...x", true},
 	} {
 		days := strings.ReplaceAll(c.days, " ", "")
 		h := failureHistory(strings.ReplaceAll(days, "|", ""))
 		if got := h.endsWithOldFailure(strings.Index(days, "|")); got != c.isOld {
 			t.Errorf("%s: got %t for %s", name, got, c.days)
+		}
+	}
+}
+
+func TestOnset(t *testing.T) {
+	// X marks the day on which the current failure began.
+	for _, days := range []string{"..Xxx", "..Xx.xx", "xxxx...Xxx", "..xx.......Xx", "........X......x......x", "..???Xx"} {
+		if got, want := failureHistory(strings.ToLower(days)).onset(0), strings.Index(days, "X"); got != want {
+			t.Errorf("%s: got day %d, want %d", days, got, want)
 		}
 	}
 }

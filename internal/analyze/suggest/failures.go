@@ -18,6 +18,8 @@ type failure struct {
 	beganInData bool
 	// isNew is also false if it continues a failure that is older than the client's first Sidecar.
 	isNew bool
+	// since is the date on which a new failure began, which can precede this series of days.
+	since string
 }
 
 // clientDays is what the data shows about the past of a client.
@@ -81,13 +83,27 @@ func (d clientDays) latestFailure(h traffic.History) failure {
 	}
 	idleDays := len(all) - len(untilFailure)
 	daysSinceSidecar := (h.End.Unix() - d.firstSidecar + secondsPerDay - 1) / secondsPerDay
+	daysBeforeSidecar := len(all) - int(daysSinceSidecar)
 	return failure{
 		age:         time.Duration(len(all)-untilFailure.runStart()) * timeline.Day,
 		idle:        time.Duration(idleDays) * timeline.Day,
 		continues:   idleDays == 0 || d.alwaysRuns && all[len(untilFailure):].lengthsOf(clearDay) == nil,
 		beganInData: !untilFailure.endsWithOldFailure(0),
-		isNew:       !untilFailure.endsWithOldFailure(len(all) - int(daysSinceSidecar)),
+		isNew:       !untilFailure.endsWithOldFailure(daysBeforeSidecar),
+		since:       dateBefore(h.End, time.Duration(len(all)-untilFailure.onset(daysBeforeSidecar))*timeline.Day),
 	}
+}
+
+func dateBefore(end time.Time, age time.Duration) string {
+	return end.Add(-age).UTC().Format(time.DateOnly)
+}
+
+// sinceText is a suffix for a sentence about traffic that began on a date. It is empty if the date is.
+func sinceText(date string) string {
+	if date == "" {
+		return ""
+	}
+	return " (since " + date + ")"
 }
 
 const secondsPerDay = int64(timeline.Day / time.Second)

@@ -54,6 +54,17 @@ func (s *signFinder) stateOf(t *target, c *client, o *dependency.Observation) (p
 	return dormant, o.Age
 }
 
+// beginningOf returns the date on which failing or suspicious traffic began, or "" if the data has no dates.
+func (s *signFinder) beginningOf(t *target, c *client, o *dependency.Observation) string {
+	switch {
+	case o.Activity.Measured:
+		return s.daysOf(t, c).latestFailure(s.dependencies.Coverage().History(o.Record)).since
+	case o.Undated:
+		return ""
+	}
+	return dateBefore(s.end, o.Age)
+}
+
 // stateWithoutResponses assumes that traffic fails on every day on which it is sent.
 func (s *signFinder) stateWithoutResponses(t *target, c *client, o *dependency.Observation) passthroughState {
 	h := s.dependencies.Coverage().History(o.Record)

@@ -1,8 +1,8 @@
 package suggest
 
 import (
+	"cmp"
 	"slices"
-	"time"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
@@ -14,6 +14,7 @@ import (
 // findPlaintext reports new plaintext from an unknown client. Passthrough traffic looks like that to a server in PERMISSIVE mode.
 func (s *signFinder) findPlaintext(scoped []*target) {
 	servers := map[string]PlaintextServer{} // by host
+	deniedSince := map[string]string{}
 	for _, r := range s.traffic.Records() {
 		if !r.DestinationOnly || r.Namespace+"/"+r.Workloads[0] != traffic.UnknownClient {
 			continue
@@ -30,7 +31,12 @@ func (s *signFinder) findPlaintext(scoped []*target) {
 		isNew := slices.ContainsFunc(omitting, func(t *target) bool {
 			return slices.ContainsFunc(t.clients, func(c *client) bool { return c.beganRecently(use.Age) })
 		})
-		lacksClient := use.Activity.Failed&lastDay != 0 && !s.isLogged(r.Host) && s.checkDenial(&r, omitting)
+		since := ""
+		if use.Activity.Failed&lastDay != 0 && !s.isLogged(r.Host) {
+			since = s.checkDenial(&r, omitting)
+		}
+		deniedSince[r.Host] = cmp.Or(deniedSince[r.Host], since)
+		lacksClient := since != ""
 		if lacksClient || isNew {
 			namespace := omitting[0].scopes[0].View.ServicesByHost(r.Host)[0].Namespace
 			servers[r.Host] = PlaintextServer{namespace, r.Host, lacksClient || servers[r.Host].Denied}
@@ -42,7 +48,7 @@ func (s *signFinder) findPlaintext(scoped []*target) {
 		signs.PlaintextServers = append(signs.PlaintextServers, servers[host])
 		change := "receive plaintext from an unknown client in the last 7 days"
 		if servers[host].Denied {
-			change = "deny plaintext from an unknown client"
+			change = "deny plaintext from an unknown client" + sinceText(deniedSince[host])
 		}
 		text := host + " began to " + change + ". The client's Sidecar might omit this host."
 		s.warnf("%s", text)
@@ -63,13 +69,13 @@ func (s *signFinder) isLogged(host string) bool {
 // suspect is a client whose Sidecar omits a server that began to deny plaintext.
 type suspect struct {
 	*target
-	client *client
-	age    time.Duration // of the denial
+	client  *client
+	failure // the denial
 }
 
-// checkDenial reports the clients that might send the plaintext which a server denies. It returns true if there must be one,
-// but the metrics show none. A passthrough connection is counted only when it closes, so a client can lack a series.
-func (s *signFinder) checkDenial(r *traffic.Record, omitting []*target) (lacksClient bool) {
+// checkDenial reports the clients that might send the plaintext which a server denies. If there must be one, but the metrics show none,
+// it returns the date on which the denial began. A passthrough connection is counted only when it closes, so a client can lack a series.
+func (s *signFinder) checkDenial(r *traffic.Record, omitting []*target) (since string) {
 	h := s.dependencies.Coverage().History(r)
 	var suspects []suspect
 	for _, t := range omitting {
@@ -78,23 +84,23 @@ func (s *signFinder) checkDenial(r *traffic.Record, omitting []*target) (lacksCl
 			days.inherited = timeline.Set{}
 			f := days.latestFailure(h)
 			if f.isNew && c.coverage.Age >= f.age {
-				suspects = append(suspects, suspect{t, c, f.age})
+				suspects = append(suspects, suspect{t, c, f})
 			}
 		}
 	}
 	if len(suspects) == 0 || s.findDeniedClients(r.Host, suspects) {
-		return false
+		return ""
 	}
 	sent := sentTraffic{destination: r.Host, end: s.end}
 	for _, t := range omitting {
 		entry, found := ignore.Find(t.applied.Annotations[result.IgnoreAnnotation], traffic.UnknownClient, r.Host, 0, sent.end)
 		if found {
 			s.addAcknowledged(AcknowledgedTraffic{s.findingOf(t, traffic.UnknownClient), r.Host, entry.Reason})
-			return false
+			return ""
 		}
 	}
 	s.offerAnnotation(suspects[0].target, s.findingOf(suspects[0].target, traffic.UnknownClient), traffic.UnknownClient, sent)
-	return true
+	return suspects[0].since
 }
 
 // findDeniedClients reports the possible senders of the plaintext that a server denies. They get a response, so their metrics look
@@ -122,7 +128,7 @@ func (s *signFinder) findDeniedClients(host string, suspects []suspect) (found b
 		newSenders = others
 	}
 	for _, one := range newSenders {
-		s.addUnnamed(one.target, one.client, UnnamedTraffic{DeniedBy: host}, s.currentUnknown())
+		s.addUnnamed(one.target, one.client, UnnamedTraffic{DeniedBy: host, Since: one.since}, s.currentUnknown())
 	}
 	return len(newSenders) > 0
 }

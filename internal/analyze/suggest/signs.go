@@ -41,6 +41,8 @@ type UnnamedTraffic struct {
 	Finding
 	// True if the traffic goes to the black hole, or gets no bytes back.
 	Unanswered bool `json:"unanswered,omitempty"`
+	// The date on which the traffic or its failure began, if the data shows it.
+	Since string `json:"since,omitempty"`
 	// A Service that the Sidecar omits, and that began to deny plaintext requests from an unknown client.
 	DeniedBy string `json:"deniedBy,omitempty"`
 	// The logged address, if the input does not show which host has it.
@@ -248,7 +250,8 @@ func (s *signFinder) checkPassthrough(t *target, c *client, observed []dependenc
 			witnesses = s.blackHoleLines(t, c, observed, isLogged)
 		}
 		if state == failing {
-			witnesses = slices.DeleteFunc(slices.Clone(witnesses), func(line dependency.Observation) bool { return !isCurrentFailure(line) })
+			isOtherLine := func(line dependency.Observation) bool { return !isCurrentFailure(line) }
+			witnesses = slices.DeleteFunc(slices.Clone(witnesses), isOtherLine)
 		}
 		if isExplained(c, o, age, witnesses) {
 			hasPartialLog := !isLogged && slices.ContainsFunc(witnesses, namesDestination)
@@ -267,7 +270,7 @@ func (s *signFinder) checkPassthrough(t *target, c *client, observed []dependenc
 				reason = UsualPassthrough
 			}
 		case suspicious, failing:
-			s.addUnnamed(t, c, UnnamedTraffic{Unanswered: state == failing}, s.currentUnknown())
+			s.addUnnamed(t, c, UnnamedTraffic{Unanswered: state == failing, Since: s.beginningOf(t, c, o)}, s.currentUnknown())
 		}
 	}
 	return reason
@@ -323,11 +326,11 @@ func (u UnnamedTraffic) String() string {
 			examples(u.Candidates)
 	}
 	if u.DeniedBy != "" {
-		return u.DeniedBy + " began to deny plaintext requests, which might be the passthrough traffic of " + u.Client
+		return u.DeniedBy + " began to deny plaintext requests, which might be the passthrough traffic of " + u.Client + sinceText(u.Since)
 	}
 	if u.Unanswered {
-		return u.Client + " began to send traffic to an unnamed host, and gets no response"
+		return u.Client + " began to send traffic to an unnamed host, and gets no response" + sinceText(u.Since)
 	}
-	return u.Client + " began to send passthrough or black hole traffic to an unnamed host, " +
-		"and the data does not show whether it gets responses"
+	return u.Client + " began to send passthrough or black hole traffic to an unnamed host" + sinceText(u.Since) +
+		", and the data does not show whether it gets responses"
 }

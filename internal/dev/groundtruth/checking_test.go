@@ -16,6 +16,8 @@ import (
 const (
 	checkedDays    = 120
 	outagesPerTeam = 3
+	// stoppedDays is the shortest pause that ends an old failure. The metrics of a shorter one equal those of a quiet day.
+	stoppedDays = 2
 	// An omitted ServiceEntry has the port of the first address. No service has the port of the second.
 	omittedAddress = "203.0.113.9:443"
 	noiseAddress   = "198.51.100.7:8125"
@@ -46,17 +48,41 @@ type team struct {
 	onlyClientUnscraped bool
 }
 
-func newTeam(d dice, i int) *team {
-	t := &team{
+func newHealthyTeam(d dice, i int) *team {
+	return &team{
 		client: &workload{namespace: fmt.Sprint("team", i), name: fmt.Sprint("web", i)}, registryOnly: d.chance(50),
 		sidecarDay: -100, podDays: 1 + d.IntN(30), noise: never, online: never, unscraped: never,
 	}
+}
+
+// newTeamWithQuietDay has an old daily failure that skips a day, which can be next to a gap in the metrics. A new outage can follow.
+func newTeamWithQuietDay(d dice, i int) *team {
+	t := newHealthyTeam(d, i)
+	first := 0
+	if d.chance(50) {
+		t.sidecarDay = 10 + d.IntN(10)
+		first = t.sidecarDay - 1 - d.IntN(8)
+	}
+	quiet := max(t.sidecarDay, 1) + 1 + d.IntN(40)
+	resumed := quiet + 1
+	if d.chance(50) {
+		resumed += 1 + d.IntN(12)
+		t.unscraped = repeating(quiet+1, resumed-1, 1)
+	}
+	last := pick(d, []int{resumed + d.IntN(20), checkedDays})
+	t.noise = repeating(first, quiet-1, 1).or(repeating(resumed, last, 1))
+	t.outages = []outage{{externalHost(0), checkedDays, repeating(last+1+stoppedDays, checkedDays, 1), false}}
+	return t
+}
+
+func newTeam(d dice, i int) *team {
+	t := newHealthyTeam(d, i)
 	quietUntil := 8 // a week of data separates a new weekly failure from an old one
 	switch d.IntN(7) {
 	case 0: // as old as the data
 		last := pick(d, []int{10 + d.IntN(20), checkedDays})
 		t.noise = repeating(0, last, 1)
-		quietUntil = last + 2
+		quietUntil = last + 1 + stoppedDays
 	case 1:
 		t.noise = repeating(d.IntN(7), checkedDays, 7)
 		quietUntil = 15
@@ -64,7 +90,7 @@ func newTeam(d dice, i int) *team {
 		t.sidecarDay = 10 + d.IntN(10)
 		last := pick(d, []int{t.sidecarDay + d.IntN(20), checkedDays})
 		t.noise = repeating(t.sidecarDay-1-d.IntN(8), last, 1)
-		quietUntil = last + 2
+		quietUntil = last + 1 + stoppedDays
 	case 3:
 		t.deployed = 10 + d.IntN(20)
 		quietUntil = t.deployed
@@ -249,7 +275,8 @@ func checkDay(t *testing.T, teams []*team, today int, withLogs bool) (failing, h
 		case !isReported && got == 0:
 			healthy++
 		default:
-			t.Errorf("day %d, logs %t: %s has %d findings, but its outage is %t\n%s", today, withLogs, one.client, got, isReported, one.chart(today))
+			t.Errorf("day %d, logs %t: %s has %d findings, but its outage is %t\n%s",
+				today, withLogs, one.client, got, isReported, one.chart(today))
 		}
 	}
 	if (status == plugin.ExitOK) != (len(findings) == 0) {
@@ -267,14 +294,18 @@ func checkDay(t *testing.T, teams []*team, today int, withLogs bool) (failing, h
 
 // Traffic that began to fail keeps failing the check until it stops, is repaired or is acknowledged. No other history fails it.
 func TestCheckingRule(t *testing.T) {
-	const teamCount, interval = 40, 11
+	const teamCount, quietTeamCount, interval = 40, 10, 11
 	failing, healthy := 0, 0
 	forEachSeed(t, meshtest.Seeds(1, 12), func(t *testing.T, d dice) {
 		var teams []*team
 		for i := range teamCount {
 			teams = append(teams, newTeam(d, i))
 		}
-		for today := 14 + d.IntN(interval); today <= checkedDays; today += interval {
+		firstCheck := 14 + d.IntN(interval)
+		for i := range quietTeamCount {
+			teams = append(teams, newTeamWithQuietDay(d, teamCount+i))
+		}
+		for today := firstCheck; today <= checkedDays; today += interval {
 			failed, passed := checkDay(t, teams, today, today%2 == 0)
 			failing += failed
 			healthy += passed
