@@ -45,6 +45,8 @@ type draft struct {
 	rejected bool
 	// addOnly keeps the wildcards of the existing Sidecar, because some required hosts are unknown.
 	addOnly bool
+	// repairs is true if its own clients lack a host. Other missing hosts are those of canaries.
+	repairs bool
 	// listsOwn lists the needed hosts of the Sidecar's own namespace, instead of "./*".
 	listsOwn bool
 }
@@ -56,6 +58,7 @@ func (dr *drafter) newDraft(t *target, clients []*client, required needs) *draft
 	for _, c := range clients {
 		d.missing.merge(dr.omitted[&c.hostEvidence].hosts)
 	}
+	d.repairs = len(d.missing) > 0
 	d.listsOwn = dr.Exact && dr.destinationsKnown(clients) || t.hasSelector() && dr.getsHostList(t, clients)
 	d.sidecar = sidecar{Meta: dr.newMeta(t.namespace, "default"), Spec: &networking.Sidecar{}}
 	if t.applied != nil {
@@ -88,7 +91,10 @@ func (dr *drafter) drafts() ([]*draft, error) {
 	var out []*draft
 	unmodeled, missingPods := dr.unmodeledSidecars(), dr.missingPods()
 	for _, t := range dr.targets {
+		dr.warnOfLoneCanary(t)
+		forCanaries := dr.missingForCanaries(t)
 		d := dr.newDraft(t, t.clients, dr.needsOfTarget(t))
+		d.missing.merge(forCanaries)
 		d.addOnly = dr.AddOnly
 		changed, workloads := dr.writeHosts(d), dr.split(t)
 		if dr.AddOnly {
@@ -117,22 +123,27 @@ func (dr *drafter) drafts() ([]*draft, error) {
 			changed = dr.keepWildcards(d, reason)
 			workloads = nil
 		}
-		out = append(out, dr.withWorkloads(d, changed, workloads)...)
+		out = append(out, dr.withWorkloads(d, changed, workloads, forCanaries)...)
 	}
 	return out, nil
 }
 
 // withWorkloads returns the workload Sidecars of a target, then the Sidecar for its other clients if that one changes.
-func (dr *drafter) withWorkloads(d *draft, changed bool, workloads []*draft) []*draft {
+func (dr *drafter) withWorkloads(d *draft, changed bool, workloads []*draft, forCanaries needs) []*draft {
 	t := d.target
 	rest := without(t.clients, clientsOf(workloads))
-	keptReason := func() string { return importsKept(slices.Concat(rest, t.canaries)) }
+	keptReason := func() string { return importsKept(slices.Concat(rest, t.canaryClients())) }
 	if len(rest) == 0 || keptReason() != "" { // exemptions would save nothing
 		workloads = slices.DeleteFunc(workloads, func(w *draft) bool { return w.addOnly })
 		rest = without(t.clients, clientsOf(workloads))
 	}
+	if len(rest) == 0 && len(forCanaries) > 0 { // the namespace's Sidecar must change, and only a client can verify it
+		workloads = nil
+		rest = t.clients
+	}
 	if len(workloads) > 0 {
 		d = dr.newDraft(t, rest, dr.needsOf(t, rest, &t.absent))
+		d.missing.merge(forCanaries)
 		d.requires = workloads
 		changed = len(rest) > 0 && dr.writeHosts(d)
 	}

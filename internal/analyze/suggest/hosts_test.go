@@ -190,3 +190,25 @@ func TestWorkloadSidecars(t *testing.T) {
 		t.Errorf("with Exact: %s", got)
 	}
 }
+
+func TestExistingSidecarGainsHostsOfCanary(t *testing.T) {
+	sidecars := object("Sidecar", "shop/default", "egress: [{hosts: [./*]}]") +
+		object("Sidecar", "shop/web-canary", "workloadSelector: {labels: {app: web}}, egress: [{hosts: [./*, api/a.api@, ops/b.ops@]}]")
+	r := run(t, baseMesh()+deployment("shop/probe", 1, "")+sidecars, webToA+"shop,probe,web.shop\n", Options{Namespace: "shop"})
+	if got, want := summary(r), "default: ./* api/a.api@ ops/b.ops@"; got != want || len(r.Missing) > 0 {
+		t.Errorf("got %s, want %s. Missing: %v", got, want, r.Missing)
+	}
+	if warnings := strings.Join(r.Warnings, "\n"); strings.Contains(warnings, "passed through or blocked") {
+		t.Errorf("no request changes, but the warnings are %q", warnings)
+	}
+}
+
+func TestCanaryOfTheOnlyWorkload(t *testing.T) {
+	sidecars := object("Sidecar", "shop/default", "egress: [{hosts: [./*]}]") +
+		object("Sidecar", "shop/web-canary", "workloadSelector: {labels: {app: web}}, egress: [{hosts: [./*, api/a.api@]}]")
+	r := run(t, baseMesh()+sidecars, webToA, Options{Namespace: "shop"})
+	want := expand("Sidecar shop/default omits a.api@. Before you delete Sidecar shop/web-canary")
+	if got := strings.Join(r.Warnings, "\n"); !strings.Contains(got, want) {
+		t.Errorf("want %q in %q", want, got)
+	}
+}

@@ -133,6 +133,7 @@ func (p *proposer) measure(drafts []*draft, applied *result.Audit) []Proposal {
 		proposal := Proposal{Object: d.sidecar.Ref(), Update: p.exists(&d.sidecar.Meta), Hosts: d.hosts, Risks: d.risks, sidecar: d.sidecar}
 		if len(d.missing) > 0 {
 			proposal.adds = d.missing
+			proposal.repairs = d.repairs
 			proposal.replaces = d.target.applied.Ref()
 		}
 		proposal.ManagedBy = p.managerOf(d.target)
@@ -218,7 +219,7 @@ func (p *proposer) choose(all []Proposal) (chosen []Proposal, warnings []string)
 		}
 		add(i)
 	}
-	if slices.ContainsFunc(chosen, func(o Proposal) bool { return o.rank == addsMissingHost }) {
+	if slices.ContainsFunc(chosen, func(o Proposal) bool { return o.repairs }) {
 		warnings = append(warnings, "Adding a missing host to a Sidecar changes how requests to that host are handled. "+
 			"These requests are currently passed through or blocked. After you add the host, they will use its routes and TLS settings.")
 	}

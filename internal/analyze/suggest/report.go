@@ -147,6 +147,7 @@ type Proposal struct {
 	ManagedBy string `json:"managedBy,omitempty"`
 
 	moved    bool
+	repairs  bool       // see draft
 	adds     needs      // the missing hosts
 	replaces result.Ref // the Sidecar that omits them
 	sidecar  sidecar

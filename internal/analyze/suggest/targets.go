@@ -44,8 +44,8 @@ type target struct {
 	scopes       []*scope.Scope // one for each revision
 	hostEvidence                // applies to all clients
 	absent       hostEvidence   // of the clients without a proxy; new workload Sidecars omit these hosts
-	// canaries are the clients that return to this target when their canary Sidecar is deleted. Their hosts are in absent.
-	canaries []*client
+	// canaries are the targets whose clients return to this one when their Sidecar is deleted. Their hosts are in absent.
+	canaries []*target
 	// finishedClient is a client outside the input that only servers reported, such as a finished Job.
 	finishedClient string
 }

@@ -47,14 +47,15 @@ const prodDirectory = "prod"
 
 // situations each change a repository in a way that must lose no host. Every seed tries all of them.
 var situations = map[string]func(t *testing.T, r *repository, d dice){
-	"no Sidecars":     func(*testing.T, *repository, dice) {},
-	"wildcards":       addWildcardSidecars,
-	"canary":          addCanary,
-	"removed imports": removeEndedImports,
-	"retired client":  retireClient,
-	"secret domain":   callSecretDomain,
-	"own traffic":     useOwnTraffic,
-	"other traffic":   useStagingTraffic,
+	"no Sidecars":                        func(*testing.T, *repository, dice) {},
+	"wildcards":                          addWildcardSidecars,
+	"canary":                             addCanary,
+	"removed imports":                    removeEndedImports,
+	"with a canary and a narrow Sidecar": addCanaryToNarrowSidecar,
+	"retired client":                     retireClient,
+	"secret domain":                      callSecretDomain,
+	"own traffic":                        useOwnTraffic,
+	"other traffic":                      useStagingTraffic,
 }
 
 func newRepository(d dice, level string) *repository {
@@ -122,6 +123,18 @@ func addCanary(t *testing.T, r *repository, d dice) {
 	r.temporary = append(r.temporary, r.clients[0].String()+"-canary")
 	newerThanCanary := pair{r.clients[0], r.servers[len(r.calls)]}
 	r.calls = append(r.calls, pastCall{newerThanCanary, repeating(savedDays-20, savedDays, 1)})
+}
+
+// addCanaryToNarrowSidecar gives the namespace a Sidecar that imports only the hosts of the clients without a canary.
+func addCanaryToNarrowSidecar(t *testing.T, r *repository, d dice) {
+	addCanary(t, r, d)
+	hosts := []string{"./*"}
+	for _, c := range r.calls {
+		if c.client.namespace == "shop" && c.client != r.clients[0] {
+			hosts = append(hosts, c.to.namespace+"/"+c.to.host())
+		}
+	}
+	r.files[prodDirectory+"/sidecars.yaml"] = sidecarManifest("shop", hosts...)
 }
 
 // removeEndedImports gives the client in tools a Sidecar without the host of its daily call that has ended.
