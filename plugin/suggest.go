@@ -285,6 +285,8 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 			return usageError("--update: %w", err)
 		}
 		sidecars = update.NewSidecars(cmd.Context(), repository, &f.Options)
+	} else if f.output == "yaml" {
+		f.Secrets = update.FillSavedHosts(f.updateInput(g, in), f.Traffic)
 	}
 	bar := g.newProgress()
 	f.Progressf = bar.printf
@@ -300,9 +302,7 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 	if err != nil {
 		return analysisError(in, err)
 	}
-	if sidecars != nil {
-		g.streams.ErrOut = f.Destination.Secrets.Writer(g.streams.ErrOut)
-	}
+	g.streams.ErrOut = f.Secrets.Writer(g.streams.ErrOut)
 	f.estimateAmbient(cmd.Context(), r)
 	f.describeInput(r, in)
 	outcome := gate.Mesh(f.CheckOnly && len(r.Missing) > 0, r.Diagnostics, r.Gaps)
@@ -367,7 +367,7 @@ func (f *suggestFlags) print(g *global, r *suggest.Report, command sizereport.Co
 	r.Context = g.context
 	switch f.output {
 	case "yaml":
-		return r.WriteYAML(g.streams.Out)
+		return r.WriteYAML(f.Secrets.Writer(g.streams.Out))
 	case "json":
 		return report.DocumentJSON(g.streams.Out, r)
 	case "html":

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
@@ -48,7 +49,7 @@ func (h *SecretHosts) hide(host string) string {
 	for _, value := range h.secrets.values {
 		for _, placeholder := range placeholders {
 			if h.values[placeholder] == value {
-				hidden = strings.ReplaceAll(hidden, value, placeholder)
+				hidden = h.secrets.replace(hidden, value, placeholder)
 			}
 		}
 	}
@@ -68,6 +69,28 @@ func (h *SecretHosts) asInMesh(host string) string {
 		}
 	}
 	return actual
+}
+
+// FillSavedHosts gives the hosts that were saved with a placeholder their real names, so that each host has one form.
+// values are by placeholder. It returns the domains among them, which the placeholders show to be secret. It reads no repository.
+func FillSavedHosts(seen *traffic.Seen, values map[string]string) Secrets {
+	var secrets Secrets
+	joined := sets.New[string]()
+	for _, host := range filter(observedHosts(seen), snapshot.HasVariable) {
+		for _, placeholder := range domainPlaceholder.FindAllString(host, -1) {
+			value := values[placeholder]
+			if !domainName.MatchString(value) {
+				continue
+			}
+			secrets.add(value, naming.VariableOf(placeholder))
+			if hasInsideLabel(host, placeholder) {
+				joined.Insert(value)
+			}
+		}
+	}
+	secrets.domains = sets.New(secrets.values...).Difference(joined)
+	seen.ReplaceHosts(func(host string) string { return naming.FillPlaceholders(host, values) })
+	return secrets
 }
 
 // SecretInTrafficError reports traffic data in which a secret value cannot be replaced.
@@ -100,7 +123,7 @@ func (h *SecretHosts) Redact(file *savedtraffic.File) error {
 	for _, value := range h.secrets.values {
 		variable := h.secrets.variables[value]
 		isPublic := h.public.Has(value) || snapshot.HasVariable(value) || value == source.Placeholder(variable)
-		if !isPublic && strings.Contains(remaining, strings.ToLower(value)) {
+		if !isPublic && h.secrets.occursIn(remaining, strings.ToLower(value)) {
 			return &SecretInTrafficError{variable, h.ambiguous.Has(value)}
 		}
 	}

@@ -44,6 +44,7 @@ func (r *Repository) MatchSecretHosts(e HostEvidence) *SecretHosts {
 	s.guessFromTraffic()
 	s.selectValues()
 	s.dropCommittedValues()
+	s.findSecretDomains()
 	s.hosts.secrets = s.secrets
 	s.findSuspects()
 	e.Traffic.ReplaceHosts(s.hosts.asInMesh)
@@ -234,7 +235,7 @@ func (s *hostSearch) selectValues() {
 			single[placeholder] = values[0]
 		}
 		for _, value := range values {
-			if len(value) < minSecretLength || strings.Contains(names, value) || s.Committed[placeholder] == value {
+			if len(value) < minSecretLength || revealsValue(names, value) || s.Committed[placeholder] == value {
 				continue
 			}
 			s.secrets.add(value, variable)

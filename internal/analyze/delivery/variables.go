@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
@@ -92,6 +94,7 @@ func (o *object) mayHaveVariables() bool {
 type Secrets struct {
 	values    []string          // the longest first
 	variables map[string]string // by value
+	domains   sets.Set[string]  // the values that match only complete labels, in lowercase
 }
 
 // add makes another value secret.
@@ -110,7 +113,7 @@ func (s *Secrets) add(value, variable string) {
 // VariableIn returns the name of a variable whose value is in a text, or "".
 func (s Secrets) VariableIn(text string) string {
 	for _, value := range s.values {
-		if strings.Contains(text, value) {
+		if s.occursIn(text, value) {
 			return s.variables[value]
 		}
 	}
@@ -121,7 +124,7 @@ func (s Secrets) VariableIn(text string) string {
 func (s Secrets) Redact(text string) string {
 	for _, value := range s.values {
 		if value != source.Placeholder(s.variables[value]) {
-			text = strings.ReplaceAll(text, value, "${"+s.variables[value]+"}")
+			text = s.replace(text, value, "${"+s.variables[value]+"}")
 		}
 	}
 	return text
@@ -164,10 +167,11 @@ func (sc *scanner) findSecrets() {
 	}
 	names := sc.publicNames()
 	values := filter(slices.Sorted(maps.Keys(variables)), func(value string) bool {
-		return len(value) >= minSecretLength && !strings.Contains(names, value)
+		return len(value) >= minSecretLength && !revealsValue(names, value)
 	})
 	slices.SortStableFunc(values, func(a, b string) int { return len(b) - len(a) })
 	sc.secrets = Secrets{values: values, variables: variables}
+	sc.findSecretDomains()
 }
 
 // mayHaveVariables avoids parsing the plain files that have none.

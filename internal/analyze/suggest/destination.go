@@ -6,7 +6,6 @@ import (
 	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/internal/shared/yamledit"
 )
@@ -18,7 +17,6 @@ type Destination struct {
 	// Pending replace the Sidecars of the mesh, so that edits which are not applied yet are verified too.
 	Pending  []snapshot.Config[*networking.Sidecar]
 	Warnings []string
-	Secrets  delivery.Secrets
 	// Decline returns the reason for each namespace whose proposals it does not take. The report then omits those proposals.
 	Decline func([]Proposal, Comments) (map[string]Skipped, error)
 }
@@ -28,13 +26,6 @@ func (d *Destination) has(s *sidecar) bool { return d != nil && s != nil && d.Ma
 // keeps reports whether a maintained Sidecar imports another namespace by name. Someone might have added it for calls that no data shows.
 func (d *Destination) keeps(s *sidecar, e entry) bool {
 	return d.has(s) && e.namespace != "*" && e.namespace != s.Namespace
-}
-
-func (d *Destination) secrets() delivery.Secrets {
-	if d == nil {
-		return delivery.Secrets{}
-	}
-	return d.Secrets
 }
 
 func (d *Destination) decline(proposals []Proposal, comments Comments) (map[string]Skipped, error) {

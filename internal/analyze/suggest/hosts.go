@@ -245,7 +245,7 @@ func dialedDirectly(l *networking.IstioEgressListener) bool {
 // narrow replaces the broad wildcards of one listener with the hosts that the draft needs.
 func (dr *drafter) narrow(d *draft, index int, listener *networking.IstioEgressListener) *hostList {
 	t := d.target
-	l := &hostList{namespace: t.namespace, lines: needs{}, patterns: map[string][]string{}, secrets: dr.Destination.secrets()}
+	l := &hostList{namespace: t.namespace, lines: needs{}, patterns: map[string][]string{}, secrets: dr.Secrets}
 	l.routed = dr.report.routed
 	if slices.Equal(listener.GetHosts(), []string{delivery.ImportNothing}) {
 		return l

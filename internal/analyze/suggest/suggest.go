@@ -17,6 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/pushes"
 	"github.com/mesh-audit/mesh-audit/internal/load/proxylogs"
 	"github.com/mesh-audit/mesh-audit/internal/load/pushlog"
@@ -35,6 +36,8 @@ type Options struct {
 	Manifests []runtime.Object
 	// Destination is nil unless the proposals update existing files.
 	Destination *Destination
+	// Secrets are the values that the manifests must not contain.
+	Secrets delivery.Secrets
 
 	Per          Level
 	Namespace    string // propose for this namespace only

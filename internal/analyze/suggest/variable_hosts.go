@@ -48,5 +48,11 @@ func (r *invocation) warnOfVariables() {
 			r.warnf("Sidecar %s/%s imports %s, because the saved traffic lacks the real host. Substitute the variable before you apply it.",
 				p.Object.Namespace, p.Object.Name, naming.WithVariables(host))
 		}
+		for _, h := range p.Hosts {
+			if r.Destination == nil && r.Secrets.VariableIn(h.Host) != "" {
+				r.warnf("Sidecar %s/%s imports %s, whose value is secret. Substitute the variable before you apply it.",
+					p.Object.Namespace, p.Object.Name, r.Secrets.Redact(h.Host))
+			}
+		}
 	}
 }

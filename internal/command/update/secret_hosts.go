@@ -22,6 +22,15 @@ func (e *Environment) MatchSecretHosts(repository *delivery.Repository, seen *tr
 	})
 }
 
+// FillSavedHosts applies --var to the placeholders of saved traffic, for a run that prints manifests instead of writing them.
+// It returns the values that must not be printed. seen can be nil.
+func FillSavedHosts(in Input, seen *traffic.Seen) delivery.Secrets {
+	if seen == nil || len(in.Rendering.Variables) == 0 {
+		return delivery.Secrets{}
+	}
+	return delivery.FillSavedHosts(seen, settings.ValuesByPlaceholder(in.Rendering.Variables))
+}
+
 // PrepareToSave reads the repository and calls MatchSecretHosts, for a run that saves the environment's traffic but updates no manifest.
 func (e *Environment) PrepareToSave(ctx context.Context, in Input, seen *traffic.Seen, deployed *snapshot.Snapshot) (err error) {
 	e.input = in

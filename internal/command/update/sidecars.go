@@ -27,9 +27,9 @@ type Sidecars struct {
 func NewSidecars(ctx context.Context, repository *delivery.Repository, options *suggest.Options) *Sidecars {
 	s := &Sidecars{repository: repository, options: options}
 	existing := repository.Sidecars()
+	options.Secrets = repository.Secrets()
 	options.Destination = &suggest.Destination{
 		Maintained: existing.Maintained, Pending: existing.Pending, Warnings: slices.Concat(repository.Warnings, existing.Warnings),
-		Secrets: repository.Secrets(),
 		Decline: func(proposals []suggest.Proposal, comments suggest.Comments) (map[string]suggest.Skipped, error) {
 			return s.prepare(ctx, proposals, comments)
 		},
