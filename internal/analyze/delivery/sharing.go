@@ -67,7 +67,7 @@ func (sc *scanner) countUnmatched(list []*deployer, unmatched map[string]int) {
 
 // countValuesFiles assumes a release for each values file of a chart that has several, if nothing declares its releases.
 func (sc *scanner) countValuesFiles(d *deployer) {
-	if !d.evidence().isAssumed() || d.root.layout != render.Chart || d.view.environment != "" {
+	if !d.evidence().isAssumed() || d.root.layout != render.Chart {
 		return
 	}
 	files := d.Root.Dir.Join("values[-_.]*.y*ml").Glob()
