@@ -144,7 +144,9 @@ type Place struct {
 	Rendered bool
 	// Deployer describes the Flux, Argo CD or Helm resource that deploys File. It is empty if none is known.
 	Deployer string
-	// Manager is that resource, or nil.
+	// IsUndeployed reports that nothing in the repository deploys File yet.
+	IsUndeployed bool
+	// Manager is the resource that Deployer describes, or nil.
 	Manager *result.Ref
 	// NoPruning explains why Deployer does not delete the resources that a commit removes. It can be empty.
 	NoPruning string

@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 
@@ -27,7 +28,7 @@ func (s *stage) noteOnSharing(p *placement) string {
 func (s *stage) noteOnDeployer(p *placement) string {
 	d := p.deployer.evidence()
 	switch {
-	case d.isPlain() && p.deployer == s.general && !s.deploysLooseFiles(d.view):
+	case s.isUndeployed(p):
 		return s.noteOnUndeployedTarget()
 	case d.isAssumed() && s.IsDir && d.view.environment == "":
 		return "No release, Flux or Argo CD resource refers to these files. mesh-audit assumes that you deploy the directory of each."
@@ -46,6 +47,29 @@ func (s *stage) noteOnDeployer(p *placement) string {
 	return ""
 }
 
+// isUndeployed reports a change in a target that nothing refers to.
+func (pl *placer) isUndeployed(p *placement) bool {
+	d := p.deployer.evidence()
+	if !d.isPlain() || p.deployer != pl.general {
+		return false
+	}
+	return !pl.deploysLooseFiles(d.view) || pl.IsDir && !d.readsDirectory(pl.path) && pl.deploysOnlyRoots(d.view)
+}
+
+func (d *deployer) readsDirectory(dir string) bool {
+	isInside := func(input string) bool { return source.Contains(dir, input) }
+	return slices.ContainsFunc(slices.Collect(maps.Keys(d.reads)), isInside)
+}
+
+// deploysOnlyRoots reports whether controllers, kustomizations or charts deploy all workloads of a view.
+// Its paths, such as ".", can then cover a directory that nothing deploys.
+func (inv *inventory) deploysOnlyRoots(v *view) bool {
+	withWorkloads := filter(v.deployers, func(d *deployer) bool {
+		return slices.ContainsFunc(d.Documents, func(doc source.Document) bool { return isWorkload(doc.ID) })
+	})
+	return len(withWorkloads) > 0 && !slices.ContainsFunc(withWorkloads, (*deployer).isPlain)
+}
+
 // noteOnUndeployedTarget explains how to deploy a target that nothing refers to.
 func (s *stage) noteOnUndeployedTarget() string {
 	if s.local.Contains(s.path) {
@@ -55,7 +79,7 @@ func (s *stage) noteOnUndeployedTarget() string {
 	k := s.enclosingKustomization()
 	switch {
 	case k == "" && (s.IsDir || s.inputHasRoots()):
-		return undeployed + ", so the saving depends on you applying it, or deploying it with a Flux Kustomization or an Argo CD Application."
+		return undeployed + ". Apply it yourself, or deploy it with a Flux Kustomization or an Argo CD Application."
 	case k == "":
 		return ""
 	}

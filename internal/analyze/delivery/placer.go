@@ -57,6 +57,7 @@ func (pl *placer) place(c *Change, suffix string) ([]*placement, *Refusal) {
 func (pl *placer) placeOf(p *placement) Place {
 	place := Place{File: p.methods[0].file.name, IsPatch: p.methods[0].kind == appendPatch || p.methods[0].kind == editInlinePatch}
 	place.Rendered = !p.deployer.evidence().isPlain()
+	place.IsUndeployed = pl.isUndeployed(p)
 	if o := p.existing; o != nil {
 		place.Rendered = place.Rendered || o.document.ID != o.id && o.id.Namespace != "default"
 		place.Definition = pl.nameOf(p.existing.path)

@@ -3,7 +3,6 @@ package delivery
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -36,7 +35,7 @@ func (pl *placer) offerSeparateDirectory(ctx context.Context, refusals []Refusal
 		if err != nil {
 			return err
 		}
-		refusal.Reason = strings.Join(slices.Concat([]string{refusal.Reason}, pl.separateSteps(refusal.Namespace)), " ")
+		refusal.Reason = strings.Join(slices.Concat([]string{refusal.Reason}, pl.separateSteps(refusal)), " ")
 	}
 	return nil
 }
@@ -77,10 +76,7 @@ const probeManifest = "{apiVersion: networking.istio.io/v1, kind: Sidecar, metad
 func (pl *placer) probe(ctx context.Context, name string) (*separateDirectory, error) {
 	dir := &separateDirectory{path: name}
 	staged := source.NewStaged(map[string][]byte{slashpath.Join(name, "probe.yaml"): []byte(probeManifest)})
-	readsDirectory := func(d *deployer) bool {
-		isInside := func(input string) bool { return source.Contains(name, input) }
-		return slices.ContainsFunc(slices.Collect(maps.Keys(d.reads)), isInside)
-	}
+	readsDirectory := func(d *deployer) bool { return d.readsDirectory(name) }
 	var readers []*deployer
 	for _, v := range pl.views {
 		rendered, err := pl.render(ctx, v, staged)
@@ -113,18 +109,23 @@ func (pl *placer) probe(ctx context.Context, name string) (*separateDirectory, e
 	return dir, nil
 }
 
-// separateSteps returns the sentences of the remedy for a namespace.
-func (pl *placer) separateSteps(namespace string) (steps []string) {
+// separateSteps returns the sentences of the remedy for a refusal.
+func (pl *placer) separateSteps(refusal *Refusal) (steps []string) {
 	dir := pl.separate
 	name := pl.nameOf(dir.path)
 	option := "--update " + shell.Quote(name+"/")
 	isElsewhere := func(o *object) bool { return !source.Contains(dir.path, o.path) }
 	readers := dir.foreign
+	offer := "You can"
+	if refusal.Maintainer != "" { // the reason already has a remedy
+		offer = "Alternatively,"
+	}
 	switch {
-	case slices.ContainsFunc(pl.sidecars[namespace], isElsewhere):
-		steps = append(steps, "You can move the namespace's Sidecars to a separate directory, specify "+option+", and "+deploySeparately+".")
+	case slices.ContainsFunc(pl.sidecars[refusal.Namespace], isElsewhere):
+		steps = append(steps,
+			offer+" move the namespace's Sidecars to a separate directory, specify "+option+", and "+deploySeparately+".")
 	case pl.path != dir.path:
-		steps = append(steps, "You can write the Sidecars to a separate directory with "+option+", and "+deploySeparately+".")
+		steps = append(steps, offer+" write the Sidecars to a separate directory with "+option+", and "+deploySeparately+".")
 	case len(dir.excluding)+len(dir.duplicates)+len(readers) == 0:
 		readers = dir.enclosing
 	}

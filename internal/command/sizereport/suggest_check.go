@@ -165,7 +165,7 @@ func checkVerdict(r *suggest.Report, signs *suggest.Signs) htmlreport.Message {
 	case signs.Clients == 0:
 		return htmlreport.Message{Style: textui.Success, Label: "OK:", Text: "no Sidecar limits the hosts of the selected workloads."}
 	default:
-		const text = "existing Sidecars include all hosts in the traffic data, and all that the workloads name."
+		const text = "existing Sidecars omit no mesh service that the traffic data or the workloads name."
 		return htmlreport.Message{Style: textui.Success, Label: "OK:", Text: text}
 	}
 	return m
@@ -223,10 +223,10 @@ func unnamedFinding(r *suggest.Report, u suggest.UnnamedTraffic, command Command
 }
 
 var unwatchedTexts = map[suggest.Reason]string{
-	suggest.NotReported:       "Missing from the traffic data. Prometheus might not scrape them, or might drop their client-side series",
-	suggest.TelemetryDisabled: "A Telemetry resource disables their metrics",
-	suggest.UsualPassthrough:  "Their other passthrough traffic can hide a call to an omitted host. --proxy-logs checks their access logs",
-	suggest.IgnoresUnknown:    "An entry for an unknown destination also silences their outages, unless a log or metric names the host",
+	suggest.NotReported:       "Missing from the traffic data. Prometheus might not scrape the pods, or might drop client-side series",
+	suggest.TelemetryDisabled: "A Telemetry resource disables the metrics",
+	suggest.UsualPassthrough:  "Other passthrough traffic can hide a call to an omitted host. --proxy-logs checks the access logs",
+	suggest.IgnoresUnknown:    "An entry for an unknown destination also silences outages, unless a log or metric names the host",
 	suggest.NoHTTPMetrics:     "The metrics have no HTTP requests. Check that Prometheus keeps istio_requests_total",
 	suggest.NoTCPMetrics:      "The metrics have no TCP connections. Check that Prometheus keeps istio_tcp_connections_opened_total",
 }

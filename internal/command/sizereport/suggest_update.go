@@ -99,17 +99,19 @@ func printLeftovers(p *textui.Printer, u *delivery.Update) {
 func (c Commands) deployStep(places []delivery.Place, manager string) textui.Note {
 	var deployers, names []string
 	isRendered := false
+	isUndeployed := false
 	for _, place := range places {
 		deployers = append(deployers, place.Deployer)
 		names = append(names, place.File)
 		isRendered = isRendered || place.Rendered
+		isUndeployed = isUndeployed || place.IsUndeployed
 	}
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
 	deployers = slices.Compact(slices.Sorted(slices.Values(deployers)))
 	switch {
 	case deployers[0] != "":
 		return textui.Note{Text: "Commit the changes. They are deployed by " + textui.Examples(deployers, 3) + "."}
-	case manager != "":
+	case manager != "" && !isUndeployed:
 		return textui.Note{Text: "Commit the changes, and make sure that they are deployed. " + manager + " would revert a direct change."}
 	case isRendered:
 		return textui.Note{Text: "Commit the changes, and deploy them with Helm or Kustomize."}
