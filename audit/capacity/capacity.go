@@ -49,7 +49,9 @@ func SidecarForEach(a *result.Audit, many map[string]int, sidecars int) Other {
 
 // Estimate answers for each revision, first for the one whose pods come nearest to their memory.
 func Estimate(q Question) *result.Capacity {
-	out := &result.Capacity{APIVersion: result.APIVersion, Kind: result.KindCapacityReport, Istiods: []result.Istiod{}, Gaps: slices.Clone(q.Audit.Gaps)}
+	out := &result.Capacity{
+		APIVersion: result.APIVersion, Kind: result.KindCapacityReport, Istiods: []result.Istiod{}, Gaps: slices.Clone(q.Audit.Gaps),
+	}
 	loads := loadsOf(q.Audit, nil)
 	others := make([]map[controlPlane]result.Load, len(q.Others))
 	for i := range q.Others {
@@ -89,8 +91,8 @@ func Estimate(q Question) *result.Capacity {
 	}
 	if len(q.Snapshot.Remotes) > 0 {
 		out.Gaps = append(out.Gaps, result.Gap{Kind: result.Assumed,
-			Text: "the memory model was measured in a single-cluster mesh. For this multicluster mesh, the estimate includes the endpoints of " +
-				"all clusters. A Service that several clusters define is counted once"})
+			Text: "the memory model was measured in a single-cluster mesh. For this multicluster mesh, the estimate includes " +
+				"the endpoints of all clusters. A Service that several clusters define is counted once"})
 	}
 	if len(q.Scrapes)+len(q.Monitored) == 0 {
 		out.Gaps = append(out.Gaps, result.Gap{Kind: result.Assumed,
@@ -228,8 +230,8 @@ func (e *istiod) loadOf(l *result.Load, connections float64, s *result.Settings)
 		services: float64(l.Services), endpoints: float64(l.Endpoints), connections: connections, undiscovered: float64(l.UndiscoveredPods),
 		names: float64(l.Names) / all, bytes: float64(l.Bytes) / all,
 		largestAssignment: float64(l.LargestAssignments) / all, injectedPods: float64(l.InjectedPods), plainPods: float64(l.PlainPods),
-		inFlight: float64(busy), extraInFlight: float64(s.PushThrottle.Value - busy), tls: true, gcPercent: float64(s.GC.Value), own: e.Calibration, times: e.times(),
-		unexplained: e.unexplained(),
+		inFlight: float64(busy), extraInFlight: float64(s.PushThrottle.Value - busy), tls: true, gcPercent: float64(s.GC.Value),
+		own: e.Calibration, times: e.times(), unexplained: e.unexplained(),
 	}
 }
 

@@ -122,7 +122,8 @@ func TestAsk(t *testing.T) {
 	}
 	requests := s.asked()
 	first := requests[0].GetNode()
-	if first.GetId() != node.ID || first.GetLocality().GetZone() != "z" || first.GetMetadata().GetFields()["NAMESPACE"].GetStringValue() != "shop" {
+	namespace := first.GetMetadata().GetFields()["NAMESPACE"].GetStringValue()
+	if first.GetId() != node.ID || first.GetLocality().GetZone() != "z" || namespace != "shop" {
 		t.Errorf("node %v", first)
 	}
 	var subscribed []string
