@@ -32,7 +32,7 @@ func splitAtLabels(text, domain string) (parts []string) {
 		start := from + offset
 		end := start + len(domain)
 		beginsLabel := start == 0 || !isLabelByte(text[start-1]) || trailingEscape.MatchString(text[max(start-longestEscape, 0):start])
-		endsLabel := end == len(text) || !isLabelByte(text[end])
+		endsLabel := end == len(text) || !isLabelByte(text[end]) || text[end] == '-' // as in the name of a pod
 		from = start + 1
 		if beginsLabel && endsLabel {
 			parts = append(parts, text[partStart:start])

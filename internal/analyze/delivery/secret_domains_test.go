@@ -17,6 +17,7 @@ func TestRedactMatchesLabels(t *testing.T) {
 		"corp.examples corp.example.":         "corp.examples ${ZONE}.",
 		"\x1b[1mcorp.example":                 "\x1b[1m${ZONE}",
 		`\ncorp.example %2Fcorp.example`:      `\n${ZONE} %2F${ZONE}`,
+		"corp.example-7c5d9":                  "${ZONE}-7c5d9",
 		"mytenant7.example":                   "my${TENANT}.example",
 	} {
 		if got := secrets.Redact(text); got != want {

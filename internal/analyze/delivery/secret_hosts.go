@@ -113,17 +113,26 @@ func (h *SecretHosts) Redact(file *savedtraffic.File) error {
 	if h == nil || len(h.secrets.values)+len(h.suspects) == 0 {
 		return nil
 	}
-	err := file.ReplaceHosts(h.hide)
+	hosts := sets.New[string]()
+	err := file.ReplaceHosts(func(host string) string {
+		hidden := h.hide(host)
+		hosts.Insert(strings.ToLower(hidden))
+		return hidden
+	})
 	if err != nil {
 		return err
 	}
 	// The file is JSON, so each label value is between quotes.
 	texts := sets.New(strings.Split(strings.ToLower(string(file.Bytes())), `"`)...)
-	remaining := strings.Join(texts.Difference(h.public).UnsortedList(), " ")
+	remainingHosts := strings.Join(hosts.Difference(h.public).UnsortedList(), " ")
+	// Other names, such as those of pods, can have a domain anywhere.
+	otherTexts := strings.Join(texts.Difference(hosts).Difference(h.public).UnsortedList(), " ")
 	for _, value := range h.secrets.values {
 		variable := h.secrets.variables[value]
 		isPublic := h.public.Has(value) || snapshot.HasVariable(value) || value == source.Placeholder(variable)
-		if !isPublic && h.secrets.occursIn(remaining, strings.ToLower(value)) {
+		lower := strings.ToLower(value)
+		remains := h.secrets.occursIn(remainingHosts, lower) || strings.Contains(otherTexts, lower)
+		if !isPublic && remains {
 			return &SecretInTrafficError{variable, h.ambiguous.Has(value)}
 		}
 	}
