@@ -19,7 +19,8 @@ func TestScopeQuestions(t *testing.T) {
 	t.Setenv("COLUMNS", "200")
 	answers := []string{
 		`data/kafka .* headless, 2 ports, 5 endpoints, sent to 25 proxies`, `kafka.* \(headless\) +5 +25 `, `\nshop +11 +9 `,
-		`25 of 27 proxies.* 21 have no Sidecar; 4 are gateways.\n.*istiod pushes`, `25 proxies poll DNS`, `LARGEST RESOURCES`,
+		`(?s)25 of 27 proxies.*\n21 .*no Sidecar applies.*\n4 .*a gateway receives.*istiod pushes`,
+		`25 proxies poll DNS`, `LARGEST RESOURCES`,
 		`egress host "\./\*" imports`, `the Sidecar does not import`, `SERVICE FQDN`, `ClustersConfigDump`, `Service visibility`,
 		`edge/egress +1 `, `Headless Service data/kafka causes`, `^3 proxies receive`,
 		`Sidecars`, `kind: Sidecar`, `Push cost`, `istiod has enough memory`,
@@ -77,8 +78,9 @@ func TestLargeReportsFitOneScreen(t *testing.T) {
 	}
 	write(t, "mesh.yaml", mesh.String())
 	for command, want := range map[string]string{
-		"scope": "400 Services in 40 namespaces", "scope team-1/app1": "400 of 400 services", "scope --host team-1/app1": "sent to 400 of 400 proxies",
-		"access": "app0.team-30:80 +99", "access --only no-policy,no-proxy,plaintext": "100 services matching",
+		"scope": "400 Services in 40 namespaces", "scope team-1/app1": "400 of 400 services",
+		"scope --host team-1/app1": "sent to 400 of 400 proxies",
+		"access":                   "app0.team-30:80 +99", "access --only no-policy,no-proxy,plaintext": "100 services matching",
 	} {
 		_, out, errs := run(t, strings.Fields(command+" -f mesh.yaml")...)
 		if strings.Count(out, "\n") > 60 || regexp.MustCompile(`.{81}`).MatchString(out) || !strings.Contains(out, "--all") ||
