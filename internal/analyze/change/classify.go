@@ -58,7 +58,7 @@ type verdict struct {
 	isAssumed       bool               // see classifier.isAssumed
 
 	ofAssumedPrincipals bool // see classifier.keepAssumedPrincipals
-	blamed          blamed
+	blamed              blamed
 	// traced is the outcome in the head mesh before any rule changed it.
 	traced reach.Summary
 }

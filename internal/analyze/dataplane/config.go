@@ -31,7 +31,7 @@ type configCache struct {
 	envoys   map[any]*calls.Proxy                                 // by the key from source
 	fixed    map[xdslist.Key[*result.Resource]][]*result.Resource // the clusters of a list that belong to no service
 	names    map[nameQuery][]calls.Endpoint
-	lists    xdslist.Recent                                       // of messages; scopes can share them
+	lists    xdslist.Recent // of messages; scopes can share them
 
 	reuse *endpointReuse // see Network.ReuseConfig; can be nil
 }

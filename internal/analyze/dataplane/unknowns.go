@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
@@ -112,7 +111,8 @@ var originalDomains = strings.Fields("com edu gov int mil net org")
 // Words such as "shop" are both namespaces and top-level domains, and count as domains only for HTTPS.
 func MayNameService(host string, port int) bool {
 	_, namespace, _ := strings.Cut(host, ".")
-	isDomain := isPublicDomain(host) && (len(namespace) == len("io") || slices.Contains(originalDomains, namespace) || port == 443)
+	isUnlikelyNamespace := len(namespace) == len("io") || slices.Contains(originalDomains, namespace)
+	isDomain := isPublicDomain(host) && (isUnlikelyNamespace || port == 443)
 	return namespace != "" && !strings.ContainsAny(namespace, ".:") && !slices.Contains(privateDomains, namespace) && !isDomain
 }
 

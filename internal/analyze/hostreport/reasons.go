@@ -86,7 +86,8 @@ func (x *explainer) why(p *mesh.Proxy, config *hostxds.Config) reason {
 
 func (x *explainer) whyRouted(config *hostxds.Config) result.Cause {
 	if len(x.services) > 0 {
-		return result.Cause{Object: x.services[0].Ref, Field: "spec.externalName", Text: "the host is an alias of a service that the proxy receives"}
+		return result.Cause{Object: x.services[0].Ref, Field: "spec.externalName",
+			Text: "the host is an alias of a service that the proxy receives"}
 	}
 	// A gateway that terminates TLS also has a filter chain of the Gateway. Virtual hosts come last.
 	return result.Cause{Object: config.Routes[len(config.Routes)-1].By, Text: "this resource defines routes for the host"}

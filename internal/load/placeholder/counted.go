@@ -3,8 +3,8 @@ package placeholder
 import (
 	"slices"
 
-	corev1 "k8s.io/api/core/v1"
 	networking "istio.io/api/networking/v1alpha3"
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"

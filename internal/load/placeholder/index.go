@@ -32,19 +32,19 @@ type index struct {
 	files   *load.Result
 	control controlPlane
 
-	defined     map[snapshot.Key]bool
-	namespaces  map[string]*corev1.Namespace
-	services    map[string][]*corev1.Service   // by namespace
-	podLabels   map[string][]map[string]string // of workloads, by namespace
-	endpoints   map[snapshot.Key]bool          // Services with declared endpoints
-	proxyLabels []map[string]string            // of workloads that declare a proxy container, as gateways do
-	entryHosts  map[string]bool
-	rules       map[snapshot.Key][]*networkingv1.DestinationRule // by Service
-	gateways    []gateway
+	defined         map[snapshot.Key]bool
+	namespaces      map[string]*corev1.Namespace
+	services        map[string][]*corev1.Service   // by namespace
+	podLabels       map[string][]map[string]string // of workloads, by namespace
+	endpoints       map[snapshot.Key]bool          // Services with declared endpoints
+	proxyLabels     []map[string]string            // of workloads that declare a proxy container, as gateways do
+	entryHosts      map[string]bool
+	rules           map[snapshot.Key][]*networkingv1.DestinationRule // by Service
+	gateways        []gateway
 	assumedGateways []gatewayWorkload
-	policies    []policy
-	unrendered  []release.Release
-	inventory   *inventory.Inventory
+	policies        []policy
+	unrendered      []release.Release
+	inventory       *inventory.Inventory
 
 	references []reference
 	parents    []parent

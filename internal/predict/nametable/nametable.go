@@ -54,7 +54,8 @@ func (table Table) add(svc *scope.Service, p *mesh.Proxy) {
 	var addresses []string
 	headless := false
 	for _, address := range svc.AddressesFor(p) {
-		if headless = address == mesh.UnspecifiedIPv4; headless {
+		headless = address == mesh.UnspecifiedIPv4
+		if headless {
 			break
 		}
 		if envoy.IsAddress(address) {
