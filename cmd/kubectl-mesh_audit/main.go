@@ -3,6 +3,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/signal"
 	"runtime"
@@ -14,6 +15,7 @@ import (
 	"k8s.io/klog/v2"
 
 	"github.com/mesh-audit/mesh-audit/internal/shared/gctuning"
+	"github.com/mesh-audit/mesh-audit/internal/shared/profiling"
 	"github.com/mesh-audit/mesh-audit/plugin"
 )
 
@@ -24,6 +26,23 @@ func stopSignals() []os.Signal {
 		signals = append(signals, syscall.SIGHUP)
 	}
 	return signals
+}
+
+// startProfiles profiles the command if MESH_AUDIT_PROFILE specifies a path prefix. A failure does not affect the exit code.
+func startProfiles() (stop func()) {
+	prefix := os.Getenv("MESH_AUDIT_PROFILE")
+	if prefix == "" {
+		return func() {}
+	}
+	write, err := profiling.Start(prefix)
+	return func() {
+		if err == nil {
+			err = write()
+		}
+		if err != nil {
+			fmt.Fprintln(os.Stderr, "warning: MESH_AUDIT_PROFILE:", err)
+		}
+	}
 }
 
 func main() {
@@ -37,7 +56,9 @@ func main() {
 		stop()
 	}()
 	go gctuning.LimitLargeHeaps(ctx)
+	stopProfiles := startProfiles()
 	status := plugin.Main(ctx, os.Args[1:], plugin.OS())
+	stopProfiles()
 	stop()
 	runtime.KeepAlive(ballast)
 	os.Exit(status)
