@@ -61,7 +61,7 @@ func (c *Computation) WithSidecars(snap *snapshot.Snapshot, s Selection) (*resul
 	o := c.options
 	o.Select = s
 	r := newRun(c.mesh.WithSidecars(snap), o, nil)
-	r.like = c.batches
+	c.shareAcrossSidecars(r)
 	computed, err := r.all()
 	if err != nil {
 		return nil, err
@@ -69,9 +69,21 @@ func (c *Computation) WithSidecars(snap *snapshot.Snapshot, s Selection) (*resul
 	return computed.Audit, nil
 }
 
+// shareAcrossSidecars gives a run with other Sidecars the computation's clusters, load assignments and inbound listeners.
+// With 4,000 services, that saves about a tenth of the CPU time of suggest.
+func (c *Computation) shareAcrossSidecars(r *run) {
+	if len(c.batches) == len(r.mesh.Views) && !edits.NoShortcuts {
+		r.like = c.batches
+		r.sameInbound = c.batches
+	}
+}
+
 // reuse lets the batches of a view take what the change cannot affect from the earlier computation.
 func (r *run) reuse(view int, batches []*batch) {
 	for _, b := range batches {
+		if r.like != nil {
+			b.builder.ShareWith(r.like[view][0].builder)
+		}
 		if r.sameInbound != nil {
 			b.builder.ReuseInbound(r.sameInbound[view][0].builder)
 		}
@@ -135,6 +147,9 @@ func (c *Computation) ChangeTo(m *Mesh, progress func(done, total int)) (*Comput
 // reports that it is known and worth computing those alone.
 func (c *Computation) touched(r *run) (namespaces map[string]bool, few bool) {
 	edited := edits.Between(c, r)
+	if r.o.Details && edited.OnlySidecars() || edits.ReplacesSidecars(c.mesh.Snapshot, r.mesh.Snapshot) {
+		c.shareAcrossSidecars(r)
+	}
 	if !r.o.Details || c.batches == nil || len(c.mesh.Views) != len(r.mesh.Views) || !edited.CoversConfig {
 		return nil, false
 	}

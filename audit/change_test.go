@@ -222,7 +222,11 @@ func TestChangeOfCompetingRoutesIsRun(t *testing.T) {
 // checkChange compares Change with Compute. It reports whether Change computed only some namespaces.
 func checkChange(t *testing.T, name string, base, head *snapshot.Snapshot) (few bool) {
 	t.Helper()
-	o := audit.Options{Details: true, Messages: true, Watch: []string{"LDS-9"}}
+	return checkChangeWith(t, name, base, head, audit.Options{Details: true, Messages: true, Watch: []string{"LDS-9"}})
+}
+
+func checkChangeWith(t *testing.T, name string, base, head *snapshot.Snapshot, o audit.Options) (few bool) {
+	t.Helper()
 	before, err := audit.Compute(base, o)
 	if err != nil {
 		t.Fatal(err)

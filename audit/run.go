@@ -20,7 +20,7 @@ type run struct {
 	mesh   *mesh.Mesh
 	chosen [][]*mesh.Proxy // of each view
 	total  int             // of chosen
-	like   [][]*batch      // of each view of a mesh with the same endpoints; nil: none
+	like   [][]*batch      // of each view of a mesh that differs only in its Sidecars; nil: none
 
 	sameInbound [][]*batch                  // of each view of a mesh whose edits keep edits.InboundCache; nil: none
 	earlier     []xds.Earlier               // for each view; nil if no resources can be copied
@@ -88,11 +88,6 @@ func (r *run) all() (*Computation, error) {
 	for i, view := range r.mesh.Views {
 		batches := chosenBatches(view, r.chosen[i], r.earlier != nil && r.earlier[i].KeepsClusters())
 		prepare(view, batches, &r.o)
-		if r.like != nil {
-			for _, b := range batches {
-				b.builder.ShareWith(r.like[i][0].builder)
-			}
-		}
 		r.reuse(i, batches)
 		project(batches, func(n int) { r.progress(done + n) })
 		if err := r.listObjects(); err != nil {

@@ -77,8 +77,8 @@ func (b *Builder) DigestContents() { b.run.Digests = true }
 // RetainMessages makes the builder set the Message of listeners, routes, clusters and load assignments.
 func (b *Builder) RetainMessages() { b.run.Retain = true }
 
-// ShareWith makes the builder use the load assignments of another one of the same
-// view and the same options, which may build at the same time.
+// ShareWith makes the builder share its clusters and load assignments with another one with the same options,
+// whose view differs at most in its Sidecars. They can build concurrently.
 func (b *Builder) ShareWith(other *Builder) { b.clusters.ShareWith(other.clusters) }
 
 // Keep makes the builder hand over each message that it measures. It has to be a

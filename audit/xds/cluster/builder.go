@@ -9,16 +9,16 @@ import (
 // Builder makes the clusters, load assignments and name tables of a run's proxies.
 type Builder struct {
 	*run.Run
-	patcher  *patch.Patcher
-	memo     *clusterMemo // nil: none built yet
-	assigned *assignments
+	patcher *patch.Patcher
+	memo    *clusterMemo // nil: none built yet
+	shared  *sharedCache
 }
 
 // New makes a Builder for a run.
 func New(r *run.Run, patcher *patch.Patcher) *Builder {
-	return &Builder{Run: r, patcher: patcher, assigned: &assignments{known: map[assignmentKey]assigned{}}}
+	return &Builder{Run: r, patcher: patcher, shared: &sharedCache{}}
 }
 
-// ShareWith makes the builder use the load assignments of another one of the same
-// view and the same options, which may build at the same time.
-func (b *Builder) ShareWith(other *Builder) { b.assigned = other.assigned }
+// ShareWith makes the builder share its clusters and load assignments with another one with the same options,
+// whose view differs at most in its Sidecars. They can build concurrently.
+func (b *Builder) ShareWith(other *Builder) { b.shared = other.shared }

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
@@ -33,26 +32,6 @@ type assigned struct {
 	endpoints int
 	digest    result.Digest
 	message   any // see result.Resource.Message
-}
-
-// assignments are those built for one view. Several builders may use them at
-// the same time.
-type assignments struct {
-	mu    sync.Mutex
-	known map[assignmentKey]assigned
-}
-
-func (a *assignments) get(key assignmentKey) (assigned, bool) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	known, ok := a.known[key]
-	return known, ok
-}
-
-func (a *assignments) set(key assignmentKey, made assigned) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.known[key] = made
 }
 
 // LoadAssignments are the load assignments that a proxy asks for, given its
@@ -95,11 +74,7 @@ func (cb *clusterBuilder) assignment(s *scope.Scope, name string) *result.Resour
 	if known := cb.memo.assignments[key]; known != nil {
 		return known
 	}
-	made, ok := cb.assigned.get(key.assignmentKey)
-	if !ok {
-		made = cb.assign(key.assignmentKey, parts.Subset)
-		cb.assigned.set(key.assignmentKey, made)
-	}
+	made := cb.sharedAssignment(key.assignmentKey, parts.Subset)
 	if cb.memo.endpointParts[made.endpoints] == nil {
 		cb.memo.endpointParts[made.endpoints] = []result.Part{{Endpoints: new(made.endpoints)}}
 	}

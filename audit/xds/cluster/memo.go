@@ -77,7 +77,7 @@ type clusterKey struct {
 	service *mesh.Service
 	port    mesh.Port
 	rule    *networking.DestinationRule
-	from    string // the DestinationRule that the metadata names
+	from    result.Ref // the DestinationRule that the metadata names
 	sniDNAT bool
 	at      proxyPlace // zero unless the clusters carry endpoints
 }
@@ -105,7 +105,8 @@ type assignmentResourceKey struct {
 }
 
 // withReasons gives the set's resources with the reasons of a scope.
-func (m *clusterMemo) withReasons(set *clusterSet, key resourceKey) []*result.Resource {
+func (b *Builder) withReasons(set *clusterSet, key resourceKey) []*result.Resource {
+	m := b.memo
 	key.set = set
 	if known, ok := m.resources[key]; ok {
 		return known
@@ -113,6 +114,9 @@ func (m *clusterMemo) withReasons(set *clusterSet, key resourceKey) []*result.Re
 	out := make([]*result.Resource, len(set.resources))
 	for i := range set.resources {
 		r := set.resources[i]
+		if !b.Attribute { // the set can come from the base of a change
+			r.Contributions = nil
+		}
 		r.Because = []result.ReasonID{key.service}
 		if key.hasRule {
 			r.Because = append(r.Because, key.rule)

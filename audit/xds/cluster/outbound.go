@@ -100,7 +100,7 @@ func (cb *clusterBuilder) serviceClusters(s *scope.Scope, svc *scope.Service, sh
 		key := clusterKey{Shape: shape, service: svc.Service, port: port, sniDNAT: sniDNAT}
 		reasons := resourceKey{service: svc.Because}
 		if rule != nil {
-			key.rule, key.from = rule.Spec, ruleName(rule)
+			key.rule, key.from = rule.Spec, ruleRef(rule)
 			reasons.hasRule, reasons.rule = true, rule.Because
 		}
 		if resolvesByDNS(svc.Service) {
@@ -108,23 +108,16 @@ func (cb *clusterBuilder) serviceClusters(s *scope.Scope, svc *scope.Service, sh
 		}
 		set := cb.memo.clusters[key]
 		if set == nil {
-			set = cb.buildSet(svc.Service, port, rule, sniDNAT)
+			set = cb.sharedSet(key, rule)
 			cb.memo.clusters[key] = set
 		}
-		out = append(out, cb.memo.withReasons(set, reasons)...)
+		out = append(out, cb.withReasons(set, reasons)...)
 	}
 	return out
 }
 
 func resolvesByDNS(svc *mesh.Service) bool {
 	return svc.Resolution == mesh.DNSLB || svc.Resolution == mesh.DNSRoundRobinLB
-}
-
-func ruleName(rule *scope.DestinationRule) string {
-	if rule == nil || len(rule.From) == 0 {
-		return ""
-	}
-	return rule.From[0].Namespace + "/" + rule.From[0].Name
 }
 
 // ruleRef names the DestinationRule that a cluster names; zero if none.
