@@ -11,11 +11,28 @@ import (
 // IsLong reports whether a resource has so many SharedParts that reading them again costs more than a cache entry.
 func IsLong(r *result.Resource) bool { return len(r.SharedParts) >= 16 }
 
+// PartSegments is like Segments, for the SharedParts of resources. A summary can also depend on the name of the resource.
+// The zero value is ready to use.
+type PartSegments[V any] struct {
+	byName map[string]*Segments[*result.Part, V]
+}
+
+// Of yields the summaries of a resource's SharedParts in order, with their positions. It ignores overrides.
+func (s *PartSegments[V]) Of(r *result.Resource, summarize func([]*result.Part) V) iter.Seq2[int, V] {
+	if s.byName == nil {
+		s.byName = map[string]*Segments[*result.Part, V]{}
+	}
+	if s.byName[r.Name] == nil {
+		s.byName[r.Name] = &Segments[*result.Part, V]{}
+	}
+	return s.byName[r.Name].Of(r.SharedParts, summarize)
+}
+
 // Filter selects the parts of many resources. It tests a list that they share only once, and then only their overrides.
 // The zero value is ready to use.
 type Filter struct {
 	positions map[namedList][]int
-	segments  map[string]*Segments[*result.Part, []int] // by resource
+	segments  PartSegments[[]int]
 }
 
 type namedList struct {
@@ -66,13 +83,7 @@ func (f *Filter) selectListed(r *result.Resource, test func(*result.Part) bool) 
 	if isShort(len(r.SharedParts)) {
 		return passing(Listed(r))
 	}
-	if f.segments == nil {
-		f.segments = map[string]*Segments[*result.Part, []int]{}
-	}
-	if f.segments[r.Name] == nil {
-		f.segments[r.Name] = &Segments[*result.Part, []int]{}
-	}
-	for start, offsets := range f.segments[r.Name].Of(r.SharedParts, func(parts []*result.Part) []int { return passing(slices.All(parts)) }) {
+	for start, offsets := range f.segments.Of(r, func(parts []*result.Part) []int { return passing(slices.All(parts)) }) {
 		for _, offset := range offsets {
 			positions = append(positions, start+offset)
 		}

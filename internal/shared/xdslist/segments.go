@@ -65,6 +65,20 @@ func (s *Segments[E, V]) Of(list []E, summarize func([]E) V) iter.Seq2[int, V] {
 	}
 }
 
+// Convert returns convert(list), for a function that maps or filters each element separately. The result is read-only.
+func Convert[E comparable, T any](s *Segments[E, []T], list []E, convert func([]E) []T) []T {
+	var segments [][]T
+	for _, segment := range s.Of(list, convert) {
+		if len(segment) > 0 {
+			segments = append(segments, segment)
+		}
+	}
+	if len(segments) == 1 {
+		return segments[0]
+	}
+	return slices.Concat(segments...)
+}
+
 // first returns the segment with which a list starts.
 func (s *Segments[E, V]) first(list []E, summarize func([]E) V) segment[E, V] {
 	variants := s.byFirst[list[0]]

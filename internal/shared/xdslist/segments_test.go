@@ -116,3 +116,23 @@ func TestRecentKeepsOnlyTheLastLists(t *testing.T) {
 		t.Errorf("computed %d values, want %d: the first list twice, and all others once", computed, want)
 	}
 }
+
+func TestConvertEqualsOneCall(t *testing.T) {
+	namesOfLarge := func(list []*result.Resource) (names []string) {
+		for _, r := range list {
+			if r.Bytes > 0 || strings.HasSuffix(r.Name, "-own") {
+				names = append(names, r.Name)
+			}
+		}
+		return names
+	}
+	var segments xdslist.Segments[*result.Resource, []string]
+	for _, list := range similarLists(2, 50) {
+		for _, length := range []int{0, 10, len(list)} {
+			got := xdslist.Convert(&segments, list[:length], namesOfLarge)
+			if want := namesOfLarge(list[:length]); !slices.Equal(got, want) {
+				t.Fatalf("got %v, want %v", got, want)
+			}
+		}
+	}
+}

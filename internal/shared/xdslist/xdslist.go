@@ -15,11 +15,23 @@ const RequestLimitVariable = "ISTIO_GPRC_MAXRECVMSGSIZE"
 
 // Find returns the first resource with a name, or nil.
 func Find(list []*result.Resource, name string) *result.Resource {
-	i, found := slices.BinarySearchFunc(list, name, func(r *result.Resource, name string) int { return strings.Compare(r.Name, name) })
+	if found := FindAll(list, name); found != nil {
+		return found[0]
+	}
+	return nil
+}
+
+// FindAll returns the resources with a name. An EnvoyFilter can add a second one.
+func FindAll(list []*result.Resource, name string) []*result.Resource {
+	start, found := slices.BinarySearchFunc(list, name, func(r *result.Resource, name string) int { return strings.Compare(r.Name, name) })
 	if !found {
 		return nil
 	}
-	return list[i]
+	end := start + 1
+	for end < len(list) && list[end].Name == name {
+		end++
+	}
+	return list[start:end]
 }
 
 // Merge pairs the elements of two sorted lists. An element that only one list has is paired with nil.
