@@ -5,10 +5,6 @@ import (
 	"sync"
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
-	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
-	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
-	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
-	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
@@ -16,7 +12,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
-	"github.com/mesh-audit/mesh-audit/internal/predict/sharedroutes"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
@@ -31,7 +26,9 @@ type configCache struct {
 	envoys   map[any]*calls.Proxy                                 // by the key from source
 	fixed    map[xdslist.Key[*result.Resource]][]*result.Resource // the clusters of a list that belong to no service
 	names    map[nameQuery][]calls.Endpoint
-	lists    xdslist.Recent // of messages; scopes can share them
+	messages messageLists
+
+	fixedSegments xdslist.Segments[*result.Resource, []*result.Resource]
 
 	reuse *endpointReuse // see Network.ReuseConfig; can be nil
 }
@@ -107,16 +104,21 @@ func (c *configCache) inboundResources(group *result.Group) result.Resources {
 	shared := c.scopes[group.Scope]
 	list := xdslist.KeyOf(shared.Resources.CDS)
 	if c.fixed[list] == nil {
-		for _, cluster := range shared.Resources.CDS {
-			if cluster.Service == "" {
-				c.fixed[list] = append(c.fixed[list], cluster)
-			}
-		}
+		c.fixed[list] = xdslist.Convert(&c.fixedSegments, shared.Resources.CDS, withoutService)
 	}
 	resources := group.Resources
 	resources.CDS = slices.Concat(resources.CDS, c.fixed[list])
 	resources.ECDS = slices.Concat(resources.ECDS, shared.Resources.ECDS)
 	return resources
+}
+
+func withoutService(clusters []*result.Resource) (fixed []*result.Resource) {
+	for _, cluster := range clusters {
+		if cluster.Service == "" {
+			fixed = append(fixed, cluster)
+		}
+	}
+	return fixed
 }
 
 // Envoy returns the inbound configuration of a sidecar if via is calls.Inbound, and its outbound
@@ -140,7 +142,8 @@ func (n *Network) Envoy(pod *Pod, via calls.Via) *calls.Proxy {
 	key, load := source(pod.proxy, inbound)
 	if n.configs.envoys[key] == nil {
 		resources := load()
-		n.configs.envoys[key] = n.loadEnvoy(pod.proxy, func() calls.Messages { return n.configs.messagesOf(resources) })
+		toCheck := func(risk Risk) calls.Messages { return n.configs.messages.toCheck(resources, risk) }
+		n.configs.envoys[key] = n.loadEnvoy(pod.proxy, n.configs.messages.all(resources), toCheck)
 		n.configs.envoys[key].ClusterDigest = clusterDigests(resources.CDS, resources.EDS)
 	}
 	*cached = n.configs.envoys[key]
@@ -160,15 +163,15 @@ func (n *Network) SetEnvoy(proxy *mesh.Proxy, config *calls.Proxy) { n.PodOf(pro
 
 // NewEnvoy loads messages that were predicted for a proxy. They can be a part of its configuration.
 func (n *Network) NewEnvoy(proxy *mesh.Proxy, m calls.Messages) *calls.Proxy {
-	return n.loadEnvoy(proxy, func() calls.Messages { return m })
+	return n.loadEnvoy(proxy, m, func(Risk) calls.Messages { return m })
 }
 
-// loadEnvoy lists the messages again when it needs them. Keeping the lists would take memory for each namespace and service.
-func (n *Network) loadEnvoy(proxy *mesh.Proxy, list func() calls.Messages) *calls.Proxy {
-	config := n.Analyzer.Load(list())
+// loadEnvoy lists the messages again when it checks them. Keeping the lists would take memory for each namespace and service.
+func (n *Network) loadEnvoy(proxy *mesh.Proxy, m calls.Messages, toCheck func(Risk) calls.Messages) *calls.Proxy {
+	config := n.Analyzer.Load(m)
 	config.Version = EnvoyVersion(proxy)
 	config.Deserted = func(cluster string) bool { return n.lacksEndpoints(proxy, cluster) }
-	n.rejections.byConfig[config] = sync.OnceValue(func() []*Rejection { return n.findRejections(proxy, list()) })
+	n.rejections.byConfig[config] = sync.OnceValue(func() []*Rejection { return n.findRejections(proxy, toCheck) })
 	return config
 }
 
@@ -197,43 +200,6 @@ func (n *Network) lacksEndpoints(proxy *mesh.Proxy, cluster string) bool {
 		return false
 	}
 	return svc.Kubernetes && svc.Resolution != mesh.Alias && len(proxy.View.EndpointsByPort(svc.Service, name.Port)) == 0
-}
-
-func messages[M any](resources []*result.Resource) []M {
-	list := make([]M, 0, len(resources))
-	for _, r := range resources {
-		if m, ok := r.Message.(M); ok {
-			list = append(list, m)
-		}
-	}
-	return list
-}
-
-// overridesOf returns the value for calls.Messages.Overrides.
-func overridesOf(routes []*result.Resource) map[string]map[int]*routev3.VirtualHost {
-	var byName map[string]map[int]*routev3.VirtualHost
-	for _, r := range routes {
-		if len(r.Overrides) == 0 {
-			continue
-		}
-		if byName == nil {
-			byName = map[string]map[int]*routev3.VirtualHost{}
-		}
-		byName[r.Name] = sharedroutes.Overrides(r)
-	}
-	return byName
-}
-
-// messagesOf returns read-only lists.
-func (c *configCache) messagesOf(resources result.Resources) calls.Messages {
-	return calls.Messages{
-		Listeners:   xdslist.Cached(&c.lists, resources.LDS, messages[*listenerv3.Listener]),
-		Routes:      messages[*routev3.RouteConfiguration](resources.RDS),
-		Clusters:    xdslist.Cached(&c.lists, resources.CDS, messages[*clusterv3.Cluster]),
-		Assignments: xdslist.Cached(&c.lists, resources.EDS, messages[*endpointv3.ClusterLoadAssignment]),
-		Extensions:  messages[*corev3.TypedExtensionConfig](resources.ECDS),
-		Overrides:   overridesOf(resources.RDS),
-	}
 }
 
 // GatewayRoutes returns the VirtualServices that are bound to a pod's Gateways. The pod can be nil.

@@ -296,11 +296,12 @@ func (n *Network) imports(proxy *mesh.Proxy, cluster string) bool {
 	return svc != nil && svc.Port(name.Port) != nil
 }
 
-func (n *Network) findRejections(proxy *mesh.Proxy, m calls.Messages) []*Rejection {
+func (n *Network) findRejections(proxy *mesh.Proxy, toCheck func(Risk) calls.Messages) []*Rejection {
 	risk := n.RejectionRisk(proxy)
+	m := toCheck(risk)
 	var candidates []*Rejection
 	add := func(needed bool, stage calls.Stage, name string, message proto.Message) {
-		if needed {
+		if needed && (n.HasValidator() || n.rejections.checker.MayReject(message)) {
 			candidates = append(candidates, &Rejection{Stage: stage, Name: name, Message: message})
 		}
 	}
@@ -309,9 +310,10 @@ func (n *Network) findRejections(proxy *mesh.Proxy, m calls.Messages) []*Rejecti
 	isAdded := func(name string) bool { return added[name] != Patch{} }
 	conflicts := envoycheck.AddressConflicts(m.Listeners, n.ownListeners(proxy, m.Listeners), isAdded)
 	for _, l := range m.Listeners {
-		conflict := conflicts[l.GetName()]
-		if conflict != nil || risk.Listeners || slices.ContainsFunc(l.GetFilterChains(), matchesSNI) {
+		if conflict := conflicts[l.GetName()]; conflict != nil {
 			candidates = append(candidates, &Rejection{Problem: conflict, Stage: calls.Listener, Name: l.GetName(), Message: l})
+		} else {
+			add(risk.Listeners || slices.ContainsFunc(l.GetFilterChains(), matchesSNI), calls.Listener, l.GetName(), l)
 		}
 	}
 	for _, routes := range m.Routes {

@@ -1,7 +1,7 @@
 package envoycheck
 
 import (
-	"crypto/sha256"
+	"hash/maphash"
 	"sync"
 )
 
@@ -10,8 +10,11 @@ const maxCachedFindings = 200_000
 
 type contentKey struct {
 	typeName string
-	digest   [sha256.Size]byte
+	digest   [2]uint64
 }
+
+// contentSeeds are random, so no input can be made to collide.
+var contentSeeds = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
 
 // byContent is shared by all checkers, because lint and suggest check many meshes that have mostly the same resources.
 var byContent = struct {
@@ -21,7 +24,7 @@ var byContent = struct {
 
 // cached returns the findings for an encoded message. They must depend on nothing else.
 func cached(typeName string, encoded []byte, inspect func() findings) findings {
-	key := contentKey{typeName, sha256.Sum256(encoded)}
+	key := contentKey{typeName, [2]uint64{maphash.Bytes(contentSeeds[0], encoded), maphash.Bytes(contentSeeds[1], encoded)}}
 	byContent.Lock()
 	f, found := byContent.findings[key]
 	byContent.Unlock()

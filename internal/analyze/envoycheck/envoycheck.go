@@ -65,6 +65,7 @@ type Checker struct {
 	buffer    []byte
 	patches   map[*networking.EnvoyFilter_EnvoyConfigObjectPatch]bool
 	resources map[proto.Message]findings
+	chains    map[*listenerv3.FilterChain]findings
 
 	subscribers map[*listenerv3.Listener]map[string]filter
 }
@@ -72,11 +73,25 @@ type Checker struct {
 type findings struct {
 	problem   *Problem
 	collector string // cluster that a tracer requires
+	// violatesAPI is set if a resource or a part of it violates a constraint outside its extensions.
+	violatesAPI bool
 }
 
 // Check returns the first problem in a resource, or nil. version is the minor version of Envoy, or 0.
 // hasCluster reports whether the proxy receives an outbound cluster.
 func (c *Checker) Check(resource proto.Message, version int, hasCluster func(name string) bool) *Problem {
+	f := c.findingsOf(resource)
+	// Clusters with other names may be defined in the bootstrap configuration.
+	if f.problem = f.problem.In(version); f.problem == nil && strings.HasPrefix(f.collector, "outbound|") && !hasCluster(f.collector) {
+		return &Problem{Text: "the tracing provider's cluster " + f.collector + " is missing", MissingCluster: f.collector}
+	}
+	return f.problem
+}
+
+// MayReject reports whether Check can find a problem in a resource, for any proxy.
+func (c *Checker) MayReject(resource proto.Message) bool { return c.findingsOf(resource) != findings{} }
+
+func (c *Checker) findingsOf(resource proto.Message) findings {
 	if c.resources == nil {
 		c.resources = map[proto.Message]findings{}
 	}
@@ -85,11 +100,7 @@ func (c *Checker) Check(resource proto.Message, version int, hasCluster func(nam
 		f = c.inspectResource(resource)
 		c.resources[resource] = f
 	}
-	// Clusters with other names may be defined in the bootstrap configuration.
-	if f.problem = f.problem.In(version); f.problem == nil && strings.HasPrefix(f.collector, "outbound|") && !hasCluster(f.collector) {
-		return &Problem{Text: "the tracing provider's cluster " + f.collector + " is missing", MissingCluster: f.collector}
-	}
-	return f.problem
+	return f
 }
 
 // Problems returns the problems that any version of Envoy has with the resources that were checked, in no particular order.
@@ -104,10 +115,15 @@ func (c *Checker) Problems() (problems []*Problem) {
 
 func (c *Checker) inspect(m proto.Message) (f findings) {
 	c.visit(m.ProtoReflect(), &f)
+	f.addViolation(m)
+	return f
+}
+
+// addViolation keeps a load-time problem that all versions have, because its text is more specific.
+func (f *findings) addViolation(m proto.Message) {
 	if f.problem == nil || f.problem.AcceptedFrom != 0 {
 		f.problem = worse(f.problem, violation(m))
 	}
-	return f
 }
 
 // violation returns the first constraint of the API that a message violates, or nil.
@@ -136,21 +152,6 @@ func (c *Checker) visit(m protoreflect.Message, f *findings) {
 		f.merge(c.extension(extension))
 		return
 	}
-	// Namespaces with private hosts have their own TLS listeners, which share most of their chains.
-	chain, _ := m.Interface().(*listenerv3.FilterChain)
-	if c.resources != nil && len(chain.GetFilterChainMatch().GetServerNames()) > 0 {
-		own, known := c.resources[chain]
-		if !known {
-			c.visitFields(m, &own)
-			c.resources[chain] = own
-		}
-		f.merge(own)
-		return
-	}
-	c.visitFields(m, f)
-}
-
-func (c *Checker) visitFields(m protoreflect.Message, f *findings) {
 	// Envoy checks every duration in a resource (validateDurationFields in source/common/protobuf/utility.cc).
 	if d, ok := m.Interface().(*durationpb.Duration); ok && (d.GetSeconds() < 0 || d.GetNanos() < 0) {
 		f.merge(findings{problem: problemf("", "the duration %s is negative", d.AsDuration())})
@@ -158,7 +159,7 @@ func (c *Checker) visitFields(m protoreflect.Message, f *findings) {
 	if m.Descriptor().ParentFile().Package() == "google.protobuf" {
 		return
 	}
-	f.merge(findings{loadTimeProblem(m.Interface()), requiredCollector(m.Interface())})
+	f.merge(findings{problem: loadTimeProblem(m.Interface()), collector: requiredCollector(m.Interface())})
 	m.Range(func(field protoreflect.FieldDescriptor, v protoreflect.Value) bool {
 		switch {
 		case field.Message() == nil, field.IsMap() && field.MapValue().Message() == nil:
@@ -180,6 +181,7 @@ func (c *Checker) visitFields(m protoreflect.Message, f *findings) {
 func (f *findings) merge(other findings) {
 	f.problem = worse(f.problem, other.problem)
 	f.collector = max(f.collector, other.collector)
+	f.violatesAPI = f.violatesAPI || other.violatesAPI
 }
 
 func (c *Checker) extension(config *anypb.Any) findings {
@@ -194,20 +196,4 @@ func (c *Checker) extension(config *anypb.Any) findings {
 		}
 		return f
 	})
-}
-
-func (c *Checker) inspectResource(resource proto.Message) findings {
-	inspect := func() findings {
-		f := c.inspect(resource)
-		if f.problem != nil && violation(resource) != nil {
-			f.problem = &Problem{Text: f.problem.Text, Value: f.problem.Value, Undecodable: true}
-		}
-		return f
-	}
-	encoded, err := proto.MarshalOptions{Deterministic: true}.MarshalAppend(c.buffer[:0], resource)
-	if err != nil {
-		return inspect()
-	}
-	c.buffer = encoded
-	return cached(string(proto.MessageName(resource)), encoded, inspect)
 }

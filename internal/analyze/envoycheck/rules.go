@@ -135,35 +135,6 @@ func URLParts(parts ...string) *Problem {
 	return nil
 }
 
-// checkChainMatches follows Envoy's filter_chain_manager_impl.cc.
-func checkChainMatches(l *listenerv3.Listener) *Problem {
-	if l.GetFilterChainMatcher() != nil {
-		return nil
-	}
-	seen := map[[2]string]bool{}
-	for _, chain := range l.GetFilterChains() {
-		match := &listenerv3.FilterChainMatch{}
-		proto.Merge(match, chain.GetFilterChainMatch())
-		names := match.GetServerNames()
-		if match.ServerNames = nil; len(names) == 0 {
-			names = []string{""}
-		}
-		for _, name := range names {
-			key := [2]string{strings.ToLower(name), match.String()}
-			switch {
-			case strings.Contains(name, "*") && !strings.HasPrefix(name, "*."):
-				return problemf(name, "server name %q is a partial wildcard; only a leading \"*.\" is supported", name)
-			case seen[key] && name != "":
-				return problemf(name, "server name %q appears twice in the filter chain matches", name)
-			case seen[key]:
-				return problemf("", "two filter chains have the same match conditions")
-			}
-			seen[key] = true
-		}
-	}
-	return nil
-}
-
 // checkDomains and checkAction follow Envoy's source/common/router/config_impl.cc.
 func checkDomains(rc *routev3.RouteConfiguration) *Problem {
 	seen := map[string]bool{}
