@@ -7,7 +7,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
-// byName finds the clusters or load assignments of a proxy. Similar proxies share all but their own. The zero value is empty.
+// byName finds the listeners, clusters or load assignments of a proxy. Similar proxies share all but their own.
+// The zero value is empty.
 type byName[M any] struct {
 	shared *indexedList[M]
 	own    map[string]*M // a nil value hides a shared message

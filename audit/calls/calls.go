@@ -6,7 +6,6 @@
 package calls
 
 import (
-	"net/netip"
 	"regexp"
 	"sync"
 
@@ -43,7 +42,7 @@ type Validator interface {
 // goroutines at once.
 type Proxy struct {
 	listeners []*listener
-	byAddress map[netip.AddrPort]*listener
+	byAddress byName[listenerAddress]
 	outbound  *listener // takes what no other listener has an address for
 	inbound   *listener
 	internal  []*listener // have no address
@@ -83,7 +82,6 @@ func New(m Messages) *Proxy {
 // indexMessages returns a proxy without the caches that an Analyzer provides.
 func indexMessages(m Messages) *Proxy {
 	p := &Proxy{
-		byAddress:   map[netip.AddrPort]*listener{},
 		tables:      make(map[string]*table, len(m.Routes)),
 		clusters:    indexByName(m.Clusters, (*clusterv3.Cluster).GetName),
 		used:        map[string]*cluster{},
@@ -92,6 +90,7 @@ func indexMessages(m Messages) *Proxy {
 	for _, l := range m.Listeners {
 		p.addListener(newListener(l))
 	}
+	p.byAddress = indexByName(addressesOf(p.listeners), (*listenerAddress).name)
 	for _, rc := range m.Routes {
 		p.tables[rc.GetName()] = newTable(rc, m.Overrides[rc.GetName()])
 	}

@@ -1,7 +1,6 @@
 package calls
 
 import (
-	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -19,6 +18,7 @@ type listener struct {
 
 	proxying  []*listenerv3.ListenerFilter // the PROXY protocol filters
 	addresses []netip.AddrPort
+	entries   []*listenerAddress // one for each address
 	ranges    addressRanges
 	last      destinationChains // see chainsFor
 	uncertain []string          // fields that are not simulated
@@ -45,14 +45,31 @@ func newListener(m *listenerv3.Listener) *listener {
 			}
 		}
 	}
+	for _, at := range l.addresses {
+		l.entries = append(l.entries, &listenerAddress{at.String(), l})
+	}
 	return l
 }
 
+// listenerAddress is an entry of the index of a proxy's listeners.
+type listenerAddress struct {
+	address  string // with the port
+	listener *listener
+}
+
+func (a *listenerAddress) name() string { return a.address }
+
+func addressesOf(listeners []*listener) []*listenerAddress {
+	addresses := make([]*listenerAddress, 0, len(listeners))
+	for _, l := range listeners {
+		addresses = append(addresses, l.entries...)
+	}
+	return addresses
+}
+
+// addListener does not update byAddress.
 func (p *Proxy) addListener(l *listener) {
 	p.listeners = append(p.listeners, l)
-	for _, at := range l.addresses {
-		p.byAddress[at] = l
-	}
 	switch m := l.message; {
 	case m.GetInternalListener() != nil:
 		p.internal = append(p.internal, l)
@@ -88,8 +105,8 @@ func (p *Proxy) listenerFor(c *Call) *listener {
 		every = netip.IPv6Unspecified()
 	}
 	for _, at := range []netip.AddrPort{to, netip.AddrPortFrom(every, to.Port())} {
-		if l := p.byAddress[at]; l != nil && (c.Via == Outbound || l.binds()) {
-			return l
+		if entry := p.byAddress.get(at.String()); entry != nil && (c.Via == Outbound || entry.listener.binds()) {
+			return entry.listener
 		}
 	}
 	if c.Via == Outbound {
@@ -101,12 +118,17 @@ func (p *Proxy) listenerFor(c *Call) *listener {
 // WithoutListener returns a copy of a sidecar's configuration in which another listener handles the addresses of the named one.
 // It returns nil if that listener is missing or binds a port, because no other listener then accepts its connections.
 func (p *Proxy) WithoutListener(name string) *Proxy {
-	rest := *p
-	rest.byAddress = maps.Clone(p.byAddress)
-	maps.DeleteFunc(rest.byAddress, func(_ netip.AddrPort, l *listener) bool { return l.message.GetName() == name && !l.binds() })
-	if len(rest.byAddress) == len(p.byAddress) {
+	var removed []*listenerAddress
+	for _, entry := range addressesOf(p.listeners) {
+		if entry.listener.message.GetName() == name && !entry.listener.binds() && p.byAddress.get(entry.address) == entry {
+			removed = append(removed, entry)
+		}
+	}
+	if len(removed) == 0 {
 		return nil
 	}
+	rest := *p
+	rest.byAddress = p.byAddress.with(removed, nil, (*listenerAddress).name)
 	return &rest
 }
 
@@ -184,10 +206,10 @@ func (w *walk) listen() {
 // accept selects a filter chain of a listener, which can be nil.
 func (w *walk) accept(t trail, l *listener) {
 	if l == nil {
-		w.end(t.step(Step{Stage: Listener, Of: len(w.proxy.byAddress)}), Outcome{Fate: NotReached, Details: "no listener"})
+		w.end(t.step(Step{Stage: Listener, Of: w.proxy.byAddress.size}), Outcome{Fate: NotReached, Details: "no listener"})
 		return
 	}
-	t = t.step(Step{Stage: Listener, Name: l.message.GetName(), Message: l.message, Of: len(w.proxy.byAddress)})
+	t = t.step(Step{Stage: Listener, Name: l.message.GetName(), Message: l.message, Of: w.proxy.byAddress.size})
 	t = t.mayBe(l.uncertain)
 	for _, filter := range l.proxyProtocol(w.call.Destination.Port()) {
 		t = t.mayBe(unsimulated(filter))

@@ -3,7 +3,6 @@ package calls
 import (
 	"hash/maphash"
 	"iter"
-	"net/netip"
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
@@ -22,6 +21,7 @@ type loadCache struct {
 	domains             map[tableShape]*exactDomains
 	decoded             map[*listenerv3.Listener]*listener
 
+	similarListeners   xdslist.References[byName[listenerAddress]]
 	similarClusters    xdslist.References[byName[clusterv3.Cluster]]
 	similarAssignments xdslist.References[byName[endpointv3.ClusterLoadAssignment]]
 	similarRoutes      map[string]*xdslist.References[*hostList] // by name
@@ -106,10 +106,11 @@ func (a *Analyzer) loadListeners(key uint64, listeners []*listenerv3.Listener) *
 	if known, ok := a.loaded.listeners[key]; ok {
 		return known
 	}
-	p := &Proxy{byAddress: make(map[netip.AddrPort]*listener, len(listeners)), listeners: make([]*listener, 0, len(listeners))}
+	p := &Proxy{listeners: make([]*listener, 0, len(listeners))}
 	for _, message := range listeners {
 		p.addListener(a.loadListener(message))
 	}
+	p.byAddress = indexSimilar(&a.loaded.similarListeners, addressesOf(p.listeners), (*listenerAddress).name)
 	a.loaded.listeners[key] = p
 	return p
 }

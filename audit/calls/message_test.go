@@ -117,7 +117,7 @@ func TestProxyProtocol(t *testing.T) {
 	plain, expecting := managed(t, "", ""), managed(t, "use_remote_address: true", "")
 	filters := &expecting.listeners[0].message.ListenerFilters
 	*filters = append(*filters, &listenerv3.ListenerFilter{Name: "envoy.filters.listener.proxy_protocol"})
-	expecting.addListener(newListener(expecting.listeners[0].message))
+	*expecting.listeners[0] = *newListener(expecting.listeners[0].message)
 	without := get("a", "/")
 	without.FromProxy = true
 	with := without
