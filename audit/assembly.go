@@ -34,7 +34,7 @@ type assembly struct {
 func (a *assembly) add(view *mesh.View, p *xds.Projection, number func(result.ReasonID) result.ReasonID) {
 	a.out.Gaps = append(a.out.Gaps, p.Gaps...)
 	moved := map[*result.Resource]bool{}
-	movedLists := map[listKey]bool{}
+	movedLists := map[xdslist.Key[*result.Resource]]bool{}
 	var seen xdslist.Seen[*result.Resource]
 	renumber := func(r *result.Resources) {
 		if number == nil {
@@ -42,10 +42,10 @@ func (a *assembly) add(view *mesh.View, p *xds.Projection, number func(result.Re
 		}
 		for _, t := range result.Types {
 			list := *r.Of(t)
-			if len(list) == 0 || movedLists[listKey{&list[0], len(list)}] {
+			if len(list) == 0 || movedLists[xdslist.KeyOf(list)] {
 				continue
 			}
-			movedLists[listKey{&list[0], len(list)}] = true
+			movedLists[xdslist.KeyOf(list)] = true
 			for _, res := range seen.Add(list) {
 				if moved[res] {
 					continue
@@ -66,7 +66,11 @@ func (a *assembly) add(view *mesh.View, p *xds.Projection, number func(result.Re
 	for i, s := range p.Scopes {
 		rates[i] = a.memory.add(s, len(a.out.Groups))
 		s.ID = fmt.Sprintf("s%d", len(a.out.Scopes)+1)
-		renumber(&s.Resources)
+		built := s.Resources
+		if s.HasEarlierClusters {
+			built.CDS, built.EDS = nil, nil
+		}
+		renumber(&built)
 		for _, g := range s.Groups {
 			g.ID = fmt.Sprintf("g%d", len(a.out.Groups)+1)
 			g.Scope, g.Cluster = s.ID, g.Members[0].ClusterName()

@@ -134,6 +134,9 @@ func (c *Computation) ChangeTo(m *Mesh, progress func(done, total int)) (*Comput
 	r.revision = edits.NewRevision(m.Snapshot, r.out)
 	touched, few := c.touched(r)
 	if !few {
+		if r.earlier != nil && r.earlier[0].KeepsClusters() {
+			r.keepReasons(c)
+		}
 		head, err := r.all()
 		if err == nil && o.Head != nil { // it is the base of no other change, so its builders can be freed
 			head.batches = nil
@@ -237,15 +240,25 @@ func (c *Computation) addUsers(objects []snapshot.Key, namespaces map[string]boo
 	}
 }
 
-// from computes the proxies of the touched namespaces, and takes all others from
-// a computation. Reasons keep their numbers; new ones follow.
-func (r *run) from(c *Computation, touched map[string]bool) *Computation {
-	out := &Computation{revision: r.revision, Audit: r.out, mesh: r.mesh, options: r.o, turnedAway: slices.Clone(c.turnedAway)}
+// keepReasons gives the reasons of a computation the same IDs in this run, so that both audits can have the same resources.
+func (r *run) keepReasons(c *Computation) {
 	r.out.Reasons = slices.Clone(c.Audit.Reasons)
 	if r.relocate != nil {
 		for i := range r.out.Reasons {
 			r.out.Reasons[i].Object = r.relocate(r.out.Reasons[i].Object)
 		}
+	}
+	for i := range r.earlier {
+		r.earlier[i].KeepsReasons = true
+	}
+}
+
+// from computes the proxies of the touched namespaces, and takes all others from
+// a computation. Reasons keep their numbers; new ones follow.
+func (r *run) from(c *Computation, touched map[string]bool) *Computation {
+	out := &Computation{revision: r.revision, Audit: r.out, mesh: r.mesh, options: r.o, turnedAway: slices.Clone(c.turnedAway)}
+	r.keepReasons(c)
+	if r.relocate != nil {
 		for i := range out.turnedAway {
 			out.turnedAway[i].Reason.Object = r.relocate(out.turnedAway[i].Reason.Object)
 		}

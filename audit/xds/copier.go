@@ -31,6 +31,7 @@ func (p *Projection) Relocated(relocate func(result.Ref) result.Ref) *Projection
 }
 
 // copier copies resources into another prediction. The copies share whatever the originals share.
+// If the reasons keep their IDs, it copies only the resources and lists that refer to something that has moved.
 type copier struct {
 	relocate func(result.Ref) result.Ref
 	renumber func(result.ReasonID) result.ReasonID // nil if the reasons keep their IDs
@@ -62,18 +63,29 @@ func (c *copier) resources(all result.Resources) result.Resources {
 }
 
 func (c *copier) list(old []*result.Resource) []*result.Resource {
-	if len(old) == 0 {
+	if len(old) == 0 || c.renumber == nil && !c.moves {
 		return old
 	}
 	key := xdslist.KeyOf(old)
 	if c.lists[key] == nil {
-		list := make([]*result.Resource, 0, len(old))
-		for _, segment := range c.segments.Of(old, c.segment) {
-			list = append(list, segment...)
+		c.lists[key] = old
+		if c.changesAny(old) {
+			c.lists[key] = xdslist.Convert(&c.segments, old, c.segment)
 		}
-		c.lists[key] = list
 	}
 	return c.lists[key]
+}
+
+func (c *copier) changesAny(old []*result.Resource) bool {
+	if c.renumber != nil {
+		return true
+	}
+	for start, copies := range c.segments.Of(old, c.segment) {
+		if !slices.Equal(old[start:start+len(copies)], copies) {
+			return true
+		}
+	}
+	return false
 }
 
 func (c *copier) segment(old []*result.Resource) []*result.Resource {
@@ -91,6 +103,10 @@ func (c *copier) resource(old *result.Resource) *result.Resource {
 	}
 	r = c.renumbered(old)
 	c.relocateParts(r)
+	hasSameParts := xdslist.KeyOfParts(r) == xdslist.KeyOfParts(old) && slices.Equal(r.Overrides, old.Overrides)
+	if c.renumber == nil && hasSameParts {
+		r = old
+	}
 	c.copies[old] = r
 	return r
 }

@@ -24,6 +24,8 @@ type Earlier struct {
 	Relocate func(result.Ref) result.Ref
 	// Changed lists the resources that differ between the meshes. Nothing else differs.
 	Changed map[snapshot.Key]bool
+	// KeepsReasons is set if the caller retains Reasons under their IDs. See ScopeResult.HasEarlierClusters.
+	KeepsReasons bool
 }
 
 func (e *Earlier) reusable() edits.Kept {
@@ -57,6 +59,10 @@ func (b *Builder) Reuse(earlier *Earlier) {
 		}
 		return ids[id] - 1
 	}
+	b.earlier.clusters = b.earlier.copier
+	if earlier.KeepsReasons {
+		b.earlier.clusters = newCopier(earlier.Relocate)
+	}
 	for _, p := range earlier.Projections {
 		for _, s := range p.Scopes {
 			if first := s.Groups[0].Members[0]; !s.hasGaps && first.Kind != mesh.WaypointProxy {
@@ -73,6 +79,7 @@ type reuse struct {
 	sameLists map[[2]xdslist.Key[*scope.Service]]bool
 	samePairs [][2]*scope.Service // the last services that were the same, by their Index
 	copier    *copier
+	clusters  *copier // for outbound clusters and load assignments
 	edits     map[[2]xdslist.Key[*scope.EgressListener]]*route.Edits
 }
 
@@ -104,8 +111,9 @@ func (b *Builder) copyEarlier(members *scopeMembers) {
 		return
 	}
 	if e.can.Has(edits.Clusters) && sh.common.clusters == nil {
-		sh.common.clusters = b.sharedListOf(s, e.copier.list(old.Resources.CDS))
-		sh.common.endpoints = b.sharedListOf(s, e.copier.list(old.Resources.EDS))
+		sh.common.clusters = b.sharedListOf(s, e.clusters.list(old.Resources.CDS))
+		sh.common.endpoints = b.sharedListOf(s, e.clusters.list(old.Resources.EDS))
+		sh.common.clusters.hasEarlierReasons = e.KeepsReasons
 	}
 	if edited := e.editsOf(old.scope, s); edited != nil {
 		sh.earlier = &earlierRoutes{old.ScopeResult, edited}

@@ -22,6 +22,8 @@ type list struct {
 	bytes     int64
 	endpoints int
 	fans      []*run.Fan
+
+	hasEarlierReasons bool // see ScopeResult.HasEarlierClusters
 }
 
 // TypeFan is the Fan of a list of one xDS type.

@@ -26,8 +26,10 @@ type ScopeResult struct {
 	result.Scope
 	Groups []*GroupResult
 	Fans   []TypeFan // what its resources weigh for each service
-	scope  *scope.Scope
+	// HasEarlierClusters is set if the scope's clusters and load assignments refer to Earlier.Reasons, and are read-only.
+	HasEarlierClusters bool
 
+	scope    *scope.Scope
 	hasGaps  bool            // see shared.hasGaps
 	editable map[string]bool // see shared.editable
 	excluded []scope.Exclusion
@@ -135,6 +137,8 @@ type shared struct {
 	hasGaps   bool            // a copy of the resources would not report them
 	editable  map[string]bool // the route configurations that route.Builder.Edit accepts, by name
 	earlier   *earlierRoutes  // nil if all route configurations have to be built
+
+	omitsRoutes bool // the caller needs only the listeners
 }
 
 // projectScope groups the members of a scope, and builds the inbound resources that they still lack.
@@ -144,6 +148,7 @@ func (b *Builder) projectScope(members *scopeMembers) *ScopeResult {
 	out.Resources = sh.Resources
 	out.By, out.Text = describe(s)
 	out.uses = sh.common.uses
+	out.HasEarlierClusters = sh.common.clusters.hasEarlierReasons
 	if sh.listeners != nil {
 		out.excluded = sh.listeners.excluded
 	}

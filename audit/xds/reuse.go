@@ -24,14 +24,15 @@ func (b *Builder) Finish(p *Projection) *Builder {
 	return finished
 }
 
-// internComposites reads each list of listeners and each route message once, however many scopes have it.
+// internComposites reads each listener and each route message once, however many scopes have it.
 func (b *Builder) internComposites(p *Projection) {
 	lists := map[xdslist.Key[*result.Resource]]bool{}
+	var listeners xdslist.Seen[*result.Resource]
 	interned := map[any]any{}
 	for _, s := range p.Scopes {
 		if key := xdslist.KeyOf(s.Resources.LDS); !lists[key] {
 			lists[key] = true
-			b.run.Pool.InternComposite(s.Resources.LDS)
+			b.run.Pool.InternComposite(listeners.Add(s.Resources.LDS))
 		}
 		for i, r := range s.Resources.RDS {
 			built := r.Message

@@ -8,32 +8,14 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/predict/proxymem"
 	"github.com/mesh-audit/mesh-audit/internal/predict/wds"
-	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // memoryCache is shared by the Networks of all clusters.
 type memoryCache struct {
 	resolver proxymem.Resolver
-	outbound map[any]*proxymem.Counts                           // by the key from configCache.source
-	lists    map[xdslist.Key[*result.Resource]]*proxymem.Counts // scopes share most of their lists
-	ztunnels map[*mesh.View]map[string]ztunnelExcess            // by node; "" has the first, if all of them exceed their limits
-}
-
-// count adds up the outbound configuration of a scope.
-func (c *memoryCache) count(resources result.Resources) *proxymem.Counts {
-	if c.lists == nil {
-		c.lists = map[xdslist.Key[*result.Resource]]*proxymem.Counts{}
-	}
-	total := &proxymem.Counts{}
-	for _, xdsType := range proxymem.Types {
-		list := *resources.Of(xdsType)
-		key := xdslist.KeyOf(list)
-		if c.lists[key] == nil {
-			c.lists[key] = new(proxymem.Count(xdsType, list))
-		}
-		total.Add(c.lists[key])
-	}
-	return total
+	outbound map[any]*proxymem.Counts // by the key from configCache.source
+	counter  proxymem.Counter
+	ztunnels map[*mesh.View]map[string]ztunnelExcess // by node; "" has the first, if all of them exceed their limits
 }
 
 type ztunnelExcess struct {
@@ -98,7 +80,7 @@ func (n *Network) envoyExcess(pod *Pod) *proxymem.Excess {
 		if cache.outbound == nil {
 			cache.outbound = map[any]*proxymem.Counts{}
 		}
-		cache.outbound[key] = cache.count(load())
+		cache.outbound[key] = new(cache.counter.Scope(new(load())))
 	}
 	var inbound result.Resources
 	if pod.hasSidecar() {
