@@ -53,10 +53,14 @@ func (f *Finder) Scope(p *mesh.Proxy) *scope.Scope {
 // Service is the one that a host stands for where the proxy is, or else any that has
 // the host; nil: none has.
 func (f *Finder) Service(p *mesh.Proxy, host string) *mesh.Service {
+	found := p.View.ServicesByHost(host)
+	if len(found) == 1 { // computing the proxy's scope is expensive
+		return found[0]
+	}
 	if known := f.Known(p, host); known != nil {
 		return known
 	}
-	if found := p.View.ServicesByHost(host); len(found) > 0 {
+	if len(found) > 0 {
 		return found[0]
 	}
 	return nil

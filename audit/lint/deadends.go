@@ -118,7 +118,7 @@ func (p *Pass) suspects(s *result.Scope) (out []suspect) {
 	if g.Kind == result.Waypoint {
 		return p.waypointSuspects(s, p.Proxy(g))
 	}
-	verdicts := p.verdictsFor(s, g.Kind)
+	common := p.usableClustersFor(s, g.Kind)
 	seen := map[suspectKey]int{} // places in out
 	add := func(routes string, part *result.Part, name string, owner result.Ref) {
 		k := suspectKey{name, owner}
@@ -136,20 +136,17 @@ func (p *Pass) suspects(s *result.Scope) (out []suspect) {
 			out[i].hosts[[2]string{routes, part.Name}] = part.Domains
 		}
 	}
-	isUnusable := func(to string) bool {
-		name := strings.TrimPrefix(to, "cluster ")
-		return strings.HasPrefix(name, "outbound") && !verdicts.isUsable(s, name)
-	}
 	for r := range routingResources(s) {
 		isSuspect := func(part *result.Part) bool {
-			return !part.By.IsZero() && !p.focus.skipsRoutes(g.Kind, part) && p.called(part, r.Name) && slices.ContainsFunc(part.To, isUnusable)
+			isChecked := !part.By.IsZero() && !p.focus.skipsRoutes(g.Kind, part) && p.called(part, r.Name)
+			return isChecked && slices.ContainsFunc(part.To, common.lacks)
 		}
-		for _, part := range verdicts.suspects.Select(r, isSuspect) {
+		for _, part := range common.suspects.Select(r, isSuspect) {
 			for _, to := range part.To {
-				if !isUnusable(to) {
+				name := strings.TrimPrefix(to, "cluster ")
+				if !common.lacks(to) || leadsSomewhere(s, name) {
 					continue
 				}
-				name := strings.TrimPrefix(to, "cluster ")
 				for _, owner := range p.routeOwners(part, name) {
 					add(r.Name, part, name, owner)
 				}
@@ -231,32 +228,6 @@ func (p *Pass) forGateways(ref result.Ref) bool {
 type suspectKey struct {
 	cluster string
 	route   result.Ref
-}
-
-// clusterVerdicts are the results of leadsSomewhere for one kind of proxy with some lists of clusters and load assignments.
-type clusterVerdicts struct {
-	lists    [2]xdslist.Key[*result.Resource]
-	kind     string
-	usable   map[string]bool
-	suspects xdslist.Filter // selects the parts that lead to other clusters
-}
-
-// verdictsFor returns the same verdicts for consecutive scopes without a Sidecar.
-func (p *Pass) verdictsFor(s *result.Scope, kind string) *clusterVerdicts {
-	lists := [2]xdslist.Key[*result.Resource]{xdslist.KeyOf(s.Resources.CDS), xdslist.KeyOf(s.Resources.EDS)}
-	if last := &p.lastClusters; last.usable == nil || last.lists != lists || last.kind != kind {
-		*last = clusterVerdicts{lists: lists, kind: kind, usable: map[string]bool{}}
-	}
-	return &p.lastClusters
-}
-
-func (v *clusterVerdicts) isUsable(s *result.Scope, cluster string) bool {
-	usable, known := v.usable[cluster]
-	if !known {
-		usable = leadsSomewhere(s, cluster)
-		v.usable[cluster] = usable
-	}
-	return usable
 }
 
 // leadsSomewhere reports a cluster that is there; one of a subset must have endpoints.

@@ -231,7 +231,7 @@ func (p *Pass) unknownPrincipal(view *mesh.View, value string) *unknownCaller {
 	if !slices.Contains(domains, domain) { // of another mesh, maybe
 		return &unknownCaller{open: true, why: "this mesh's trust domain is " + domains[0]}
 	}
-	if slices.ContainsFunc(p.workloads(namespace), func(w workload) bool { return w.namespace == namespace && w.account == account }) {
+	if p.identities().ofWorkloads[serviceAccount{namespace, account}] {
 		return p.withoutProxies(view, namespace, account)
 	}
 	u, accounts, known := &unknownCaller{}, []string{}, true
@@ -312,8 +312,7 @@ func (p *Pass) elsewhere(account string) (string, string) {
 // withoutProxies says that who runs in a namespace, as a service account if one is given, has
 // no identity: the proxies open the mutual TLS that proves it. Nil: somebody has, or nobody runs.
 func (p *Pass) withoutProxies(view *mesh.View, namespace, account string) *unknownCaller {
-	proxies := inNamespace(view.Proxies, namespace, func(proxy **mesh.Proxy) string { return (*proxy).Namespace })
-	if slices.ContainsFunc(proxies, func(proxy *mesh.Proxy) bool { return account == "" || proxy.ServiceAccount == account }) {
+	if p.identities().ofProxies[view][serviceAccount{namespace, account}] {
 		return nil
 	}
 	snap, runs := p.Mesh.Snapshot, false

@@ -133,22 +133,12 @@ func (p *Pass) serviceSamples() (samples []*serviceSample) {
 		}
 		sharing := &sharingScopes{slices.Clone(p.groups[s.ID])}
 		byLists[lists] = sharing
-		empty := map[string]bool{}
-		for _, r := range s.Resources.EDS {
-			if r.Endpoints == 0 {
-				empty[r.Name] = true
-			}
-		}
 		if known[lists.way] == nil {
 			known[lists.way] = &sampledClusters{byKey: map[[2]string]*sampledCluster{}}
 		}
-		for cluster := range known[lists.way].in(s.Resources.CDS) {
-			slot := &cluster.withEndpoints
-			if empty[cluster.name] {
-				slot = &cluster.withoutEndpoints
-			}
+		for cluster, slot := range known[lists.way].in(s) {
 			if !slot.isKnown {
-				*slot = sampleSlot{p.sampleOf(client, p.groups[s.ID][0], envoy.ParseClusterName(cluster.name)), true}
+				*slot = sampleSlot{p.sampleOf(client, p.groups[s.ID][0], envoy.ParseClusterName(cluster)), true}
 				samples = append(samples, slot.sample)
 			}
 			if slot.sample != nil {

@@ -75,7 +75,7 @@ func (p *Pass) selectsNothing(view *mesh.View, of *snapshot.Meta, policy scope.P
 		f.Cause += didYouMean(labels.FormatLabels(found.meant))
 		f.Fix = []result.Fix{{Object: of.Ref(), Field: field, YAML: labelsOf + snapshot.Flow(found.meant)}}
 	}
-	if w := firstSelected(p.workloads(""), selector); found.meant == nil && w != nil {
+	if w := p.firstSelected("", selector); found.meant == nil && w != nil {
 		f.Cause += fmt.Sprintf(" Matching workloads exist in namespace %s.", w.namespace)
 	}
 	p.Report(f)

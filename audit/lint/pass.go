@@ -83,13 +83,15 @@ type Pass struct {
 	byNamespace    map[string][]*result.Group // "" has all groups; see guarded
 	gatewayGroups  []*result.Group            // see gateways
 	ports          map[portKey][2]bool        // see onPort
-	lastClusters   clusterVerdicts            // see verdictsFor
+	lastClusters   *usableClusters            // see usableClustersFor
 	scopesWithRule map[string][]*result.Scope // one for each distinct cluster with a DestinationRule, by host; see plaintextTo
 	ambient        func() *ambientMesh
 	toTLSPorts     func() []*tlsPort
+	identities     func() identityIndex
 
-	byLabel       map[string]map[string][]*result.Group // see groupsByLabel
-	namespaceBits map[string]int                        // see routed
+	byLabel       map[string]map[string][]*result.Group     // see groupsByLabel
+	labeled       map[namespacedLabel]map[string][]workload // see workloadsByLabel
+	namespaceBits map[string]int                            // see routed
 }
 
 func newPass(c *audit.Computation, o *Options) *Pass {
@@ -98,7 +100,7 @@ func newPass(c *audit.Computation, o *Options) *Pass {
 		find: Find, Audit: c.Audit, Mesh: c.Mesh(), groups: map[string][]*result.Group{}, Conflicts: c.TurnedAway(),
 		said: map[saying]*finding{}, unrouted: map[*mesh.VirtualService]*result.Reason{},
 		lost: map[lostKey][]lostHost{}, ledHosts: map[*result.Scope]map[string]bool{}, ports: map[portKey][2]bool{},
-		byLabel: map[string]map[string][]*result.Group{},
+		byLabel: map[string]map[string][]*result.Group{}, labeled: map[namespacedLabel]map[string][]workload{},
 	}
 	p.budget, p.severities, p.smallCosts = o.Budget, o.Severities, o.SmallCosts
 	p.dependencies, p.witnesses = dependency.New(p.Mesh, o.Traffic), o.witnesses
@@ -110,6 +112,7 @@ func newPass(c *audit.Computation, o *Options) *Pass {
 	}
 	p.gaps = injector.ResolveGaps(p.Audit.Gaps, p.Mesh)
 	p.ambient, p.toTLSPorts = sync.OnceValue(p.indexAmbient), sync.OnceValue(p.findTLSPorts)
+	p.identities = sync.OnceValue(p.indexIdentities)
 	p.Causes = cause.New(p.Mesh, p.Ways)
 	p.Mesh = withAllClusters(p.Mesh)
 	for i := range p.Audit.Groups {

@@ -55,12 +55,32 @@ func (p *Pass) routed() map[[2]string]*big.Int {
 			}
 		}
 	}
-	for _, list := range lists {
+	for _, list := range distinctSegments(lists) {
 		for _, part := range xdslist.Listed(list.resource) {
 			p.addRoutedPart(list.resource, part, &list.namespaces)
 		}
 	}
 	return p.routes
+}
+
+// distinctSegments divides lists of virtual hosts, so that those which many lists share are read only once.
+func distinctSegments(lists map[partsKey]*sharedList) (distinct []*sharedList) {
+	var segments xdslist.PartSegments[*sharedList]
+	for _, list := range lists {
+		if list.resource.SharedParts == nil {
+			distinct = append(distinct, list)
+			continue
+		}
+		add := func(parts []*result.Part) *sharedList {
+			segment := &sharedList{resource: &result.Resource{Name: list.resource.Name, SharedParts: parts}}
+			distinct = append(distinct, segment)
+			return segment
+		}
+		for _, segment := range segments.Of(list.resource, add) {
+			segment.namespaces.Or(&segment.namespaces, &list.namespaces)
+		}
+	}
+	return distinct
 }
 
 // sharedList is a list of parts, with a bit set of the namespaces whose proxies have it.

@@ -12,11 +12,13 @@ import (
 type sampledClusters struct {
 	byKey    map[[2]string]*sampledCluster // by name and DestinationRule
 	segments xdslist.Segments[*result.Resource, []*sampledCluster]
+	empty    xdslist.Segments[*result.Resource, []string]
 }
 
 type sampledCluster struct {
 	name                            string
 	withEndpoints, withoutEndpoints sampleSlot
+	emptyIn                         *result.Scope // the last scope in which it has no endpoints
 }
 
 type sampleSlot struct {
@@ -24,17 +26,35 @@ type sampleSlot struct {
 	isKnown bool
 }
 
-// in yields the default clusters of a list.
-func (x *sampledClusters) in(list []*result.Resource) iter.Seq[*sampledCluster] {
-	return func(yield func(*sampledCluster) bool) {
-		for _, segment := range x.segments.Of(list, x.identify) {
+// in yields the names of a scope's default clusters, with the slots for their samples.
+func (x *sampledClusters) in(s *result.Scope) iter.Seq2[string, *sampleSlot] {
+	return func(yield func(string, *sampleSlot) bool) {
+		for _, name := range xdslist.Convert(&x.empty, s.Resources.EDS, emptyAssignments) {
+			for _, cluster := range x.identify(xdslist.FindAll(s.Resources.CDS, name)) {
+				cluster.emptyIn = s
+			}
+		}
+		for _, segment := range x.segments.Of(s.Resources.CDS, x.identify) {
 			for _, cluster := range segment {
-				if !yield(cluster) {
+				slot := &cluster.withEndpoints
+				if cluster.emptyIn == s {
+					slot = &cluster.withoutEndpoints
+				}
+				if !yield(cluster.name, slot) {
 					return
 				}
 			}
 		}
 	}
+}
+
+func emptyAssignments(list []*result.Resource) (names []string) {
+	for _, r := range list {
+		if r.Endpoints == 0 {
+			names = append(names, r.Name)
+		}
+	}
+	return names
 }
 
 func (x *sampledClusters) identify(list []*result.Resource) (clusters []*sampledCluster) {

@@ -82,7 +82,7 @@ func (p *Pass) selected(namespace string, selector map[string]string) (out selec
 		return known
 	}
 	defer func() { p.selections[key] = out }()
-	if firstSelected(p.workloads(namespace), selector) != nil {
+	if p.firstSelected(namespace, selector) != nil {
 		return selecting{any: true, seen: true}
 	}
 	var previous map[string]string
@@ -102,8 +102,30 @@ func (p *Pass) waits(namespace string, selector map[string]string) bool {
 	})
 }
 
-// firstSelected returns the first workload with the labels of a selector, or nil.
-func firstSelected(workloads []workload, selector map[string]string) *workload {
+type namespacedLabel struct{ namespace, key string }
+
+// workloadsByLabel returns the workloads of a namespace by the value of a label.
+func (p *Pass) workloadsByLabel(label namespacedLabel) map[string][]workload {
+	if p.labeled[label] == nil {
+		byValue := map[string][]workload{}
+		for _, w := range p.workloads(label.namespace) {
+			if value, found := w.labels[label.key]; found {
+				byValue[value] = append(byValue[value], w)
+			}
+		}
+		p.labeled[label] = byValue
+	}
+	return p.labeled[label]
+}
+
+// firstSelected returns the first workload with the labels of a selector, or nil. The empty namespace has all workloads.
+func (p *Pass) firstSelected(namespace string, selector map[string]string) *workload {
+	workloads := p.workloads(namespace)
+	for key, value := range selector {
+		if labeled := p.workloadsByLabel(namespacedLabel{namespace, key})[value]; len(labeled) < len(workloads) {
+			workloads = labeled
+		}
+	}
 	keys := slices.Collect(maps.Keys(selector)) // ranging over the map for each workload costs more than the lookups
 	for i := range workloads {
 		if !slices.ContainsFunc(keys, func(key string) bool {

@@ -94,7 +94,8 @@ func (b *Builder) MatchedPatches(p *mesh.Proxy, inbound bool) (out []*networking
 	case inbound:
 		b.Inbound(p)
 	case len(b.patcher.For(p).Of(networking.EnvoyFilter_CLUSTER)) == 0:
-		b.RecordRouting(p)
+		s := b.run.Scoper.For(p)
+		b.shareRouting(&shared{common: b.common(s, p), omitsRoutes: !patchesRoutes(b.patcher.For(p))}, s, p)
 	default:
 		b.Outbound(p)
 	}
@@ -102,4 +103,9 @@ func (b *Builder) MatchedPatches(p *mesh.Proxy, inbound bool) (out []*networking
 		out = append(out, matched.Filter.Spec.GetConfigPatches()[matched.Index])
 	}
 	return out
+}
+
+func patchesRoutes(patches *patch.Set) bool {
+	return len(patches.Of(networking.EnvoyFilter_ROUTE_CONFIGURATION))+len(patches.Of(networking.EnvoyFilter_VIRTUAL_HOST))+
+		len(patches.Of(networking.EnvoyFilter_HTTP_ROUTE)) > 0
 }

@@ -15,6 +15,9 @@ type routeFunc func(s *scope.Scope, p *mesh.Proxy, name string) *result.Resource
 
 // addRoutes adds a scope's route configurations, and divides their bytes among the services.
 func (b *Builder) addRoutes(sh *shared, s *scope.Scope, p *mesh.Proxy, names []string, build routeFunc) {
+	if sh.omitsRoutes {
+		return
+	}
 	var divided, others []*result.Resource
 	var fans []*run.Fan
 	for _, name := range names {
