@@ -6,6 +6,7 @@ import (
 	"iter"
 	"math/big"
 	"math/bits"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -30,7 +31,7 @@ type catalog struct {
 	parts     map[partIdentity]item
 	causes    map[string]*cause
 
-	lost, gained xdslist.Segments[*result.Resource, []item]
+	lost, gained sharedSegments
 }
 
 // complete returns an item with all its parts.
@@ -233,23 +234,14 @@ func (c *comparer) itemsOfList(w *wideScope, xdsType string) itemSets {
 		return known
 	}
 	items := itemSets{}
-	for i := 1; i < len(list); i++ {
-		if list[i-1].Name >= list[i].Name {
-			return nil
-		}
+	summarize := func(resources []*result.Resource) itemSegment {
+		return newItemSegment(resources, xdslist.NameOf, func(r *result.Resource) item { return c.wideResourceOf(w, xdsType, r).item })
 	}
-	itemsOf := func(resources []*result.Resource) (segment []item) {
-		for _, r := range resources {
-			segment = append(segment, c.wideResourceOf(w, xdsType, r).item)
-		}
-		return segment
+	segments, isSorted := sortedSegments(c.catalog.segmentsOf(w).resources.Of(list, summarize))
+	if !isSorted {
+		return nil
 	}
-	segments, _ := oriented(w.kind, &c.catalog.lost, &c.catalog.gained)
-	for _, segment := range segments.Of(list, itemsOf) {
-		for _, it := range segment {
-			items.set(it, 1)
-		}
-	}
+	items.addItems(segments)
 	c.catalog.lists[key] = items
 	return items
 }
@@ -268,6 +260,9 @@ func (c *comparer) wideResourceOf(w *wideScope, xdsType string, r *result.Resour
 // itemOfResource adds a complete resource to the catalog. Overrides make it a new item, but have no cause of their own.
 func (c *comparer) itemOfResource(w *wideScope, xdsType string, r *result.Resource) item {
 	shared := c.catalog.sharedListOf(r)
+	if shared == r && xdslist.IsLong(r) && r.SharedParts[0].Digest != 0 {
+		return c.itemOfSharedList(w, xdsType, r)
+	}
 	if shared == r {
 		return c.itemOf(w, w.oneSided(xdsType, r, nil))
 	}
@@ -304,15 +299,16 @@ func (c *comparer) addParts(w *wideScope, xdsType string, r *result.Resource, ou
 		c.addOverrides(w, xdsType, r, shared, out)
 		return
 	}
-	for i := 1; i < r.PartCount(); i++ {
-		if partKey(r.PartAt(i-1)) >= partKey(r.PartAt(i)) {
-			return
-		}
+	summarize := func(parts []*result.Part) itemSegment {
+		return newItemSegment(parts, partKey, func(p *result.Part) item { return c.itemOfPart(w, xdsType, r, p) })
 	}
-	out.parts = make([]item, r.PartCount())
-	for i, p := range r.AllParts() {
-		out.parts[i] = c.itemOfPart(w, xdsType, r, p)
-		out.partSets.set(out.parts[i], 1)
+	summaries := c.catalog.segmentsOf(w).parts.Of(r, summarize)
+	if !xdslist.IsLong(r) { // only a shared list has no service, on which the items would depend
+		summaries = slices.All([]itemSegment{summarize(xdslist.Parts(r))})
+	}
+	if segments, isSorted := sortedSegments(summaries); isSorted {
+		out.parts = slices.Concat(segments...)
+		out.partSets.addItems(segments)
 	}
 }
 
@@ -357,15 +353,19 @@ func (c *catalog) add(key changeKey, change result.Change, r *result.Resource) i
 	return number
 }
 
-// itemOf adds a change to the catalog. It tries the evidence that precedes reasonEvidence in causes.
+// itemOf adds a change to the catalog.
 func (c *comparer) itemOf(w *wideScope, f *found) item {
-	number := c.catalog.add(keyOf(&f.Change), f.Change, cmp.Or(f.base, f.head))
+	return item{c.catalog.add(keyOf(&f.Change), f.Change, cmp.Or(f.base, f.head)), c.contentCause(w, f)}
+}
+
+// contentCause tries the evidence that precedes reasonEvidence in causes. It returns nil if that names no changed input.
+func (c *comparer) contentCause(w *wideScope, f *found) *cause {
 	for _, evidence := range c.contentEvidence {
 		if named := c.causeOf(w.kind, evidence(w.view, f)); named != nil {
-			return item{number, named}
+			return named
 		}
 	}
-	return item{number: number}
+	return nil
 }
 
 // causeOf returns nil if none of the objects changed.

@@ -130,6 +130,8 @@ type comparer struct {
 
 	evidence, contentEvidence []evidence // see chooseEvidence
 
+	resizedLists map[[2]sizedList][]resizedResource // see resizedResources
+
 	filterPolicies map[string][]int // see indexFilterPolicies
 }
 

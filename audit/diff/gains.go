@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // volume is a number of xDS resources with their total size.
@@ -36,11 +37,11 @@ func gainsOfHost(before, after *hostFacts) (g gains) {
 		before = &hostFacts{}
 	}
 	for _, r := range after.eds {
-		if named(before.eds, r.Name) == nil {
+		if xdslist.Find(before.eds, r.Name) == nil {
 			g.assignments.add(volume{1, r.Bytes}, 1)
 		}
 	}
-	if !before.whole && slices.ContainsFunc(after.cds, func(r *result.Resource) bool { return named(before.cds, r.Name) == nil }) {
+	if !before.whole && slices.ContainsFunc(after.cds, func(r *result.Resource) bool { return xdslist.Find(before.cds, r.Name) == nil }) {
 		g.newHosts = volume{1, after.clusters}
 		g.newHostAssignments = g.assignments
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // groupView is what a group's proxies get; without a group, what its scope's
@@ -26,25 +27,12 @@ func (v groupView) shared(xdsType string) *[]*result.Resource { return v.scope.R
 func (v groupView) find(xdsType, name string) []*result.Resource {
 	var out []*result.Resource
 	if v.group != nil {
-		out = named(*v.group.Resources.Of(xdsType), name)
+		out = xdslist.FindAll(*v.group.Resources.Of(xdsType), name)
 		if slices.Contains(*v.group.Without.Of(xdsType), name) {
 			return out
 		}
 	}
-	return append(slices.Clip(out), named(*v.shared(xdsType), name)...)
-}
-
-// named finds a name's resources in a sorted list.
-func named(list []*result.Resource, name string) []*result.Resource {
-	i, ok := slices.BinarySearchFunc(list, name, func(r *result.Resource, n string) int { return strings.Compare(r.Name, n) })
-	if !ok {
-		return nil
-	}
-	j := i
-	for j < len(list) && list[j].Name == name {
-		j++
-	}
-	return list[i:j]
+	return append(slices.Clip(out), xdslist.FindAll(*v.shared(xdsType), name)...)
 }
 
 // resized is the bytes that resources of the scope have for the group.
@@ -101,43 +89,68 @@ func (c *comparer) own(x *pairView, shared []*found, changed map[typeName]bool) 
 		out.extra = append(out.extra, c.list(key.xdsType, x.base.find(key.xdsType, key.name), x.head.find(key.xdsType, key.name))...)
 	}
 	out.extra = c.moves(x, out.extra)
-	out.extra = append(out.extra, x.resized(special, changed)...)
+	out.extra = append(out.extra, c.resized(x, special, changed)...)
 	return out
 }
 
 // resized tells of shared resources that weigh otherwise for the group though
 // nothing of them changed for the scope.
-func (x *pairView) resized(special, told map[typeName]bool) []*found {
+func (c *comparer) resized(x *pairView, special, told map[typeName]bool) []*found {
 	var out []*found
 	for _, t := range result.Types {
-		same := func(a, b *result.Resource) bool { return a.Bytes == b.Bytes && a.Name == b.Name }
-		if was := *x.base.group.Resized.Of(t); slices.Equal(was, *x.head.group.Resized.Of(t)) &&
-			(len(was) == 0 || slices.EqualFunc(*x.base.shared(t), *x.head.shared(t), same)) {
-			continue
-		}
-		before, after := x.base.resized(t), x.head.resized(t)
-		for _, r := range *x.head.shared(t) {
-			key := typeName{t, r.Name}
+		for _, r := range c.resizedResources(x, t) {
+			key := typeName{t, r.head.Name}
 			if special[key] || told[key] {
 				continue
 			}
-			list := named(*x.base.shared(t), r.Name)
-			if len(list) == 0 {
-				continue
-			}
-			old, now := bytesOf(before, list[0]), bytesOf(after, r)
-			if old == now {
-				continue
-			}
-			f := &found{base: list[0], head: r}
-			f.Kind, f.Type, f.Resource, f.Service = result.ResizedOnly, t, r.Name, r.Service
+			f := &found{base: r.base, head: r.head}
+			f.Kind, f.Type, f.Resource, f.Service = result.ResizedOnly, t, r.head.Name, r.head.Service
 			f.Fields = []string{"bytes"}
-			f.LeastBytes = now - old
+			f.LeastBytes = r.growth
 			f.MostBytes = f.LeastBytes
 			out = append(out, f)
 		}
 	}
 	return out
+}
+
+// resizedResource is a resource of a scope whose size for a group differs between the sides.
+type resizedResource struct {
+	base, head *result.Resource
+	growth     int64 // in bytes
+}
+
+// sizedList identifies a scope's list with the sizes that it has for a group. Most groups of a scope share those sizes.
+type sizedList struct {
+	resources xdslist.Key[*result.Resource]
+	sizes     xdslist.Key[result.Resized]
+}
+
+func (c *comparer) resizedResources(x *pairView, xdsType string) []resizedResource {
+	base, head := *x.base.shared(xdsType), *x.head.shared(xdsType)
+	baseSizes, headSizes := *x.base.group.Resized.Of(xdsType), *x.head.group.Resized.Of(xdsType)
+	if len(baseSizes)+len(headSizes) == 0 {
+		return nil
+	}
+	key := [2]sizedList{{xdslist.KeyOf(base), xdslist.KeyOf(baseSizes)}, {xdslist.KeyOf(head), xdslist.KeyOf(headSizes)}}
+	resized, known := c.resizedLists[key]
+	if known {
+		return resized
+	}
+	same := func(a, b *result.Resource) bool { return a.Bytes == b.Bytes && a.Name == b.Name }
+	if !slices.Equal(baseSizes, headSizes) || !slices.EqualFunc(base, head, same) {
+		before, after := x.base.resized(xdsType), x.head.resized(xdsType)
+		for _, r := range head {
+			if old := xdslist.Find(base, r.Name); old != nil && bytesOf(before, old) != bytesOf(after, r) {
+				resized = append(resized, resizedResource{old, r, bytesOf(after, r) - bytesOf(before, old)})
+			}
+		}
+	}
+	if c.resizedLists == nil {
+		c.resizedLists = map[[2]sizedList][]resizedResource{}
+	}
+	c.resizedLists[key] = resized
+	return resized
 }
 
 func bytesOf(resized map[string]int64, r *result.Resource) int64 {
