@@ -94,7 +94,7 @@ lint-modules: ## Lint new code in the conformance and e2e modules
 	  (cd $$module && $$linter run --enable $(STRICT) --new-from-rev $(RELEASE)) || exit 1; done
 
 # Each release keeps the Go API of the previous one, so the latest release covers them all.
-API_RELEASE := a6596d7a
+API_RELEASE := 0dfaf7c8
 
 bin/api/%.zip:
 	mkdir -p bin/api && apidiff=$$($(TOOL) -n apidiff) && source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && \
@@ -335,6 +335,19 @@ bench: ## Run the benchmarks of every stage on large meshes, and istiod's own ge
 	cd conformance && $(GO) build -o bin/ ./cmd/generate
 	for shape in open scoped; do bin/bigmesh -shape $$shape -format yaml -o bin/$$shape.yaml && \
 	  conformance/bin/generate -f bin/$$shape.yaml -sample 30 -predicted $$(bin/bigmesh -shape $$shape -measure) || exit 1; done
+
+bin/releases/%:
+	mkdir -p bin/releases && source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && \
+	  git archive -o "$$source/release.tar" $* && cd "$$source" && tar -xf release.tar && \
+	  $(GO) build -ldflags '-s -w' -o '$(CURDIR)/$@' ./cmd/kubectl-mesh_audit
+
+SERVICES ?= 4000 10000
+TASKS    ?= sidecars|route
+
+.PHONY: bench-release
+bench-release: build bin/releases/$(API_RELEASE) ## Compare time and memory with the last release (select with SERVICES and TASKS)
+	BIGMESH_PLUGIN='$(CURDIR)/$(BIN)' BIGMESH_REFERENCE='$(CURDIR)/bin/releases/$(API_RELEASE)' BIGMESH_SERVICES='$(SERVICES)' \
+	  $(GO) test -vet=off -run - -bench 'Company/./habits/($(TASKS))' -benchtime 1x -timeout 2h ./internal/dev/bigmesh
 
 clean:
 	rm -rf bin dist conformance/bin e2e/bin

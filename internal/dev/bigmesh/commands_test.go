@@ -1,16 +1,13 @@
 package bigmesh_test
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -49,23 +46,13 @@ func (w *workspace) write(b *testing.B, name, text string) {
 	}
 }
 
-// run returns the CPU seconds and the peak memory, in MB, of a command. Exit code 1 reports findings,
-// which a command with --fail-on or --check must not have.
+// run returns the CPU seconds and the peak memory, in MB, of a command.
 func (w *workspace) run(b *testing.B, program, args string) (seconds, megabytes float64) {
 	b.Helper()
-	var stderr bytes.Buffer
-	cmd := exec.CommandContext(b.Context(), program, strings.Fields(args)...)
-	cmd.Dir, cmd.Stderr, cmd.Env = w.dir, &stderr, append(os.Environ(), "GOGC=")
-	mustPass := strings.Contains(args, "--fail-on") || strings.Contains(args, "--check")
-	if err := cmd.Run(); err != nil && (mustPass || cmd.ProcessState.ExitCode() != 1) {
-		b.Fatalf("%s: %v\n%s", args, err, &stderr)
-	}
-	if usage, ok := cmd.ProcessState.SysUsage().(*syscall.Rusage); ok {
-		if megabytes = float64(usage.Maxrss) / 1e6; runtime.GOOS != "darwin" { // other systems count KiB
-			megabytes *= 1024
-		}
-	}
-	return (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds(), megabytes
+	p := startProcess(b, program, w.dir, args)
+	<-p.exited
+	used := p.usage(b)
+	return used.cpuSeconds, used.peakMegabytes
 }
 
 // compare reports the cost of a command, and its ratio to a reference command in the same run.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -32,11 +31,11 @@ func TestCompanyIsHealthy(t *testing.T) {
 	}
 }
 
-// BenchmarkCompany measures each step of scoping a company's mesh, and reports medians. BIGMESH_SERVICES lists the sizes.
-// The unit of "times-scope" is the scope command of BIGMESH_REFERENCE, another build of the plugin, or else of the same build.
+// BenchmarkCompany measures each step of scoping a company's mesh. BIGMESH_SERVICES lists the sizes.
+// If BIGMESH_REFERENCE names another build of the plugin, the two take turns, and the benchmark also reports their ratios.
 func BenchmarkCompany(b *testing.B) {
 	w := newWorkspace(b)
-	for _, size := range strings.Fields(cmp.Or(os.Getenv("BIGMESH_SERVICES"), "1000 3000")) {
+	for _, size := range strings.Fields(cmp.Or(os.Getenv("BIGMESH_SERVICES"), "1000 4000")) {
 		services, err := strconv.Atoi(size)
 		if err != nil {
 			b.Fatalf("BIGMESH_SERVICES: %v", err)
@@ -51,35 +50,82 @@ func (w *workspace) scopeCompany(b *testing.B, company bigmesh.Company, addition
 	w.write(b, "mesh.yaml", company.Manifests+additions)
 	w.write(b, "traffic.csv", company.Traffic)
 	w.write(b, "route.yaml", company.Route)
-	reference := cmp.Or(os.Getenv("BIGMESH_REFERENCE"), w.plugin)
-	w.run(b, reference, "snapshot -f mesh.yaml -o before.snap")
-	const suggest, diff = "suggest --traffic traffic.csv -f ", "diff --fail-on lost --base before.snap -f "
-	seconds, peaks := map[string][]float64{}, map[string]float64{}
-	measure := func(step, program, args string) {
-		cpu, megabytes := w.run(b, program, args)
-		seconds[step] = append(seconds[step], cpu)
-		peaks[step] = max(peaks[step], megabytes)
+	programs := []string{w.plugin}
+	if reference := os.Getenv("BIGMESH_REFERENCE"); reference != "" {
+		programs = append(programs, reference)
+	}
+	w.run(b, programs[len(programs)-1], "snapshot -f mesh.yaml -o before.snap") // an earlier build cannot read a newer format
+	const (
+		suggest = "suggest --traffic traffic.csv -f before.snap --update sidecars.yaml --per "
+		diff    = "diff --fail-on lost --base before.snap -f "
+	)
+	checkSidecars := step{"diff", diff + "sidecars.yaml --traffic traffic.csv"}
+	for _, task := range []struct {
+		name  string
+		steps []step
+	}{
+		{"sidecars", []step{{"scope", "scope -f before.snap"}, {"suggest", suggest + "namespace"}, checkSidecars}},
+		{"route", []step{{"diff", diff + "route.yaml"}}},
+		{"lint", []step{{"lint", "lint -f before.snap"}}},
+		{"workloads", []step{
+			{"suggest", suggest + "workload"}, checkSidecars,
+			{"snapshot", "snapshot -f mesh.yaml -f sidecars.yaml -o after.snap"},
+			{"check", "suggest --traffic traffic.csv -f after.snap --check"},
+		}},
+	} {
+		b.Run(task.name, func(b *testing.B) { w.measureTask(b, programs, task.steps) })
+	}
+}
+
+type step struct{ name, args string }
+
+// measureTask reports the mean cost of each step, and of all steps together.
+func (w *workspace) measureTask(b *testing.B, programs []string, steps []step) {
+	totals := map[string][]usage{}
+	add := func(name string, used []usage) {
+		if totals[name] == nil {
+			totals[name] = make([]usage, len(used))
+		}
+		for i := range used {
+			totals[name][i].add(used[i])
+		}
 	}
 	for b.Loop() {
-		measure("reference", reference, "scope -f before.snap")
-		measure("scope", w.plugin, "scope -f before.snap")
-		for _, level := range []string{"namespace", "workload"} {
-			if err := os.RemoveAll(filepath.Join(w.dir, "sidecars.yaml")); err != nil {
-				b.Fatal(err)
-			}
-			measure("suggest-"+level, w.plugin, suggest+"before.snap --update sidecars.yaml --per "+level)
-			measure("diff-"+level, w.plugin, diff+"sidecars.yaml --traffic traffic.csv")
+		var dirs []string
+		for range programs {
+			dirs = append(dirs, w.copyFiles(b, "mesh.yaml", "before.snap", "traffic.csv", "route.yaml"))
 		}
-		w.run(b, w.plugin, "snapshot -f mesh.yaml -f sidecars.yaml -o after.snap")
-		measure("check", w.plugin, suggest+"after.snap --check")
-		measure("lint", w.plugin, "lint -f before.snap")
-		measure("route", w.plugin, diff+"route.yaml")
+		for _, s := range steps {
+			used := runInTurns(b, programs, dirs, s.args)
+			add(s.name, used)
+			if len(steps) > 1 {
+				add("all", used)
+			}
+		}
 	}
-	median := func(step string) float64 { return slices.Sorted(slices.Values(seconds[step]))[len(seconds[step])/2] }
 	b.ReportMetric(0, "ns/op")
-	for step := range seconds {
-		b.ReportMetric(median(step), step+"-cpu-s")
-		b.ReportMetric(median(step)/median("reference"), step+"-times-scope")
-		b.ReportMetric(peaks[step], step+"-peak-MB")
+	for name, used := range totals {
+		b.ReportMetric(used[0].cpuSeconds/float64(b.N), name+"-cpu-s")
+		b.ReportMetric(used[0].elapsed.Seconds()/float64(b.N), name+"-elapsed-s")
+		b.ReportMetric(used[0].peakMegabytes, name+"-peak-MB")
+		if len(used) > 1 {
+			b.ReportMetric(used[0].cpuSeconds/used[1].cpuSeconds, name+"-cpu-ratio")
+			b.ReportMetric(used[0].elapsed.Seconds()/used[1].elapsed.Seconds(), name+"-elapsed-ratio")
+			b.ReportMetric(used[0].peakMegabytes/used[1].peakMegabytes, name+"-peak-ratio")
+		}
 	}
+}
+
+// copyFiles returns a new directory with some files of the workspace.
+func (w *workspace) copyFiles(b *testing.B, names ...string) string {
+	b.Helper()
+	copied := workspace{dir: b.TempDir()}
+	for _, name := range names {
+		text, err := os.ReadFile(filepath.Join(w.dir, name))
+		if err != nil {
+			b.Fatal(err)
+		}
+		copied.write(b, name, string(text))
+	}
+	return copied.dir
 }
