@@ -123,8 +123,12 @@ func TestLinksReachEveryPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	reference, err := fs.Glob(os.DirFS("."), "docs/reference/*.md")
+	if err != nil {
+		t.Fatal(err)
+	}
 	linked := links("README.md", string(readme))
-	for _, page := range pages {
+	for _, page := range slices.Concat(pages, reference) {
 		if !slices.Contains(linked, page) {
 			t.Errorf("README.md does not link to %s", page)
 		}

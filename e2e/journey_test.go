@@ -17,7 +17,8 @@ const (
 	commitEdits  = "git add -A && git commit -qm edit"
 )
 
-// TestJourney follows docs/getting-started.md from top to bottom. It runs the commands of that page and of the reports unchanged.
+// TestJourney follows docs/getting-started.md, docs/after-rollout.md and the migration in docs/ambient.md.
+// It runs the commands of those pages and of the reports unchanged.
 func TestJourney(t *testing.T) {
 	w := startWorld(t)
 	for _, l := range layouts {
@@ -35,7 +36,7 @@ func TestJourney(t *testing.T) {
 			j.rollBack()
 			j.moveToAmbient()
 			if len(j.unread) > 0 {
-				t.Errorf("the page has more steps: %.40q", j.unread)
+				t.Errorf("the manual has more steps: %.40q", j.unread)
 			}
 		})
 	}
@@ -44,7 +45,7 @@ func TestJourney(t *testing.T) {
 		j.deploy("prod")
 		j.observe(usualMetrics)
 		j.dir = t.TempDir()
-		j.run(commandsIn(pageSection(t, "Reduce proxy configuration in a cluster"))...)
+		j.run(commandsIn(pageSection(t, "getting-started.md", "Reduce proxy configuration in a cluster"))...)
 		j.only("billing/", j.run("kubectl get sidecar -n shop default -o jsonpath={.spec}"))
 	})
 }
@@ -193,7 +194,7 @@ func (j *journey) rollBack() {
 
 func (j *journey) moveToAmbient() {
 	const mostSteps = 8
-	commands := j.next("Move to ambient mode")
+	commands := j.next("Migrate")
 	for step := 0; !strings.Contains(j.run(commands[0]), "DONE"); step++ {
 		if step == mostSteps {
 			j.Fatal("the migration does not end")

@@ -21,17 +21,28 @@ type journey struct {
 	layout layout
 	dir    string
 	env    []string
-	unread []string // the remaining sections of the page
+	unread []string // the remaining sections of the manual
 }
 
-// pageSection returns the text under a second-level heading of Getting started.
-func pageSection(t *testing.T, heading string) string {
-	_, text, found := strings.Cut(readText(t, root, "docs", "getting-started.md"), "\n## "+heading+"\n")
+// pageSection returns the text under a second-level heading of a page in docs.
+func pageSection(t *testing.T, page, heading string) string {
+	_, text, found := strings.Cut(readText(t, root, "docs", page), "\n## "+heading+"\n")
 	if !found {
-		t.Fatalf("the page has no section %q", heading)
+		t.Fatalf("%s has no section %q", page, heading)
 	}
 	text, _, _ = strings.Cut(text, "\n## ")
 	return text
+}
+
+// journeySteps returns the sections that a GitOps user follows, each starting with its heading.
+// The maintenance steps come before the last section of Getting started, which rolls back the Sidecars.
+func journeySteps(t *testing.T) []string {
+	const subheading = "\n### "
+	setup := strings.Split(pageSection(t, "getting-started.md", "In a GitOps repository"), subheading)[1:]
+	maintenance := strings.Split(pageSection(t, "after-rollout.md", "Keep the Sidecars current"), subheading)[1:]
+	migration, _, _ := strings.Cut(pageSection(t, "ambient.md", "Migrate"), subheading)
+	steps := slices.Insert(setup, len(setup)-1, maintenance...)
+	return append(steps, "Migrate\n"+migration)
 }
 
 func commandsIn(section string) (commands []string) {
@@ -42,7 +53,7 @@ func commandsIn(section string) (commands []string) {
 }
 
 func (w *world) startJourney(t *testing.T, l layout) *journey {
-	j := &journey{T: t, world: w, layout: l, dir: t.TempDir(), unread: strings.Split(pageSection(t, "In a GitOps repository"), "\n### ")[1:]}
+	j := &journey{T: t, world: w, layout: l, dir: t.TempDir(), unread: journeySteps(t)}
 	j.env = append(command(t, w.kubeconfig).Env, "MESH_AUDIT_SOURCE="+root, "GIT_CONFIG_NOSYSTEM=1")
 	for name, text := range l.files(t) {
 		j.save(name, text)
@@ -53,7 +64,7 @@ func (w *world) startJourney(t *testing.T, l layout) *journey {
 	return j
 }
 
-// next returns the commands of the page's next section, so that no section can be skipped or taken out of order.
+// next returns the commands of the manual's next section, so that no section can be skipped or taken out of order.
 func (j *journey) next(heading string) []string {
 	j.Helper()
 	if len(j.unread) == 0 || !strings.HasPrefix(j.unread[0], heading+"\n") {

@@ -25,7 +25,7 @@ var (
 // omittedOutput ends a transcript that shows only the first paragraphs of the output.
 const omittedOutput = "[...]\n"
 
-// manualPages returns the text of the README and docs/, keyed by path from the repository root.
+// manualPages returns the text of the README, docs/ and docs/reference/, keyed by path from the repository root.
 func manualPages(t *testing.T) map[string]string {
 	t.Helper()
 	t.Chdir("..")
@@ -33,8 +33,12 @@ func manualPages(t *testing.T) map[string]string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	reference, err := filepath.Glob("docs/reference/*.md")
+	if err != nil {
+		t.Fatal(err)
+	}
 	texts := map[string]string{}
-	for _, file := range append(files, "README.md") {
+	for _, file := range slices.Concat(files, reference, []string{"README.md"}) {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

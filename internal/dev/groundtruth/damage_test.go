@@ -42,7 +42,7 @@ var damages = []struct {
 		dropping(connections, sentBytes)(w, d)
 	}},
 	{"istio_build", func(w *world, d dice) {
-		// Without this metric, an unscraped proxy looks like an idle one. docs/prometheus.md states that assumption.
+		// Without this metric, an unscraped proxy looks like an idle one. docs/reference/limits.md states that assumption.
 		for other := range w.unscraped {
 			w.unscraped[other] = w.unscraped[other] && other.isCronJob
 		}
