@@ -63,10 +63,18 @@ func sectionOf(flag string) section {
 // shortHelpExamples is the number of examples that the help shows without --verbose.
 const shortHelpExamples = 4
 
+// helpDetails is the annotation of a command that continues its description with --verbose.
+const helpDetails = "mesh-audit/help-details"
+
 // help prints a command's help, wrapped to the output. As in kubectl, "options" lists the global flags.
 func (g *global) help(cmd *cobra.Command, _ []string) {
 	p := textui.New(cmd.OutOrStdout(), columns(cmd.OutOrStdout()), g.colored())
 	p.Prose(cmp.Or(cmd.Long, cmd.Short+"."))
+	details := cmd.Annotations[helpDetails]
+	if g.verbose && details != "" {
+		p.Blank()
+		p.Prose(details)
+	}
 	usage := p.Section("Usage:")
 	if cmd.HasParent() {
 		usage.Text(cmd.UseLine())

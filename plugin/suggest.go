@@ -33,7 +33,21 @@ arguments or ConfigMaps, and those that routes, policies and telemetry providers
 is proposed only if the routes, clusters and endpoints of those hosts stay the same. A workload
 with less than 7 days of traffic data keeps its imports.
 
-With an environment, a Prometheus server in the cluster implies --on live, so the cluster supplies
+Modes:
+  --per LEVEL    Write a Sidecar for each namespace (safer) or each workload (saves more).
+  -o yaml        Print the new and changed Sidecars.
+  --update PATH  Write the Sidecars to a file or repository, and keep them current.
+  --check        Find the hosts in use that a Sidecar omits.
+  --ambient      Compare Sidecars with ambient mode, and plan the migration.
+
+Exit codes:
+  0  Success.
+  1  --check found a host in use that the client's Sidecar does not import.
+  2  Invalid usage or unusable traffic data, or --update refused and wrote nothing.
+  3  The input is incomplete, Prometheus could not be read, --update wrote only some changes, or
+     --check found traffic that began to fail, and cannot name its host.`
+
+const suggestDetails = `With an environment, a Prometheus server in the cluster implies --on live, so the cluster supplies
 the workloads of remote charts. If the cluster cannot be used, the report's first line explains why.
 
 --per namespace keeps every call within a namespace. --per workload saves more, but can cut off
@@ -57,14 +71,7 @@ and loses neither TLS nor a route. For expected traffic, add the annotation that
 --ambient compares Sidecars with ambient mode for each namespace, and plans the migration.
 --update DIR then writes the next step into the selected environment, completely or not at all.
 DIR must have no uncommitted changes. -o yaml prints the step instead, and --force also plans the
-namespaces that need a decision.
-
-Exit codes:
-  0  Success.
-  1  --check found a host in use that the client's Sidecar does not import.
-  2  Invalid usage or unusable traffic data, or --update refused and wrote nothing.
-  3  The input is incomplete, Prometheus could not be read, --update wrote only some changes, or
-     --check found traffic that began to fail, and cannot name its host.`
+namespaces that need a decision.`
 
 const suggestExample = `  # Try it on the demo mesh, which includes traffic data
   kubectl mesh-audit suggest --demo
@@ -121,6 +128,7 @@ func newSuggestCommand(g *global) *cobra.Command {
 		SuggestFor:        []string{"optimize", "recommend", "generate", "sidecar", "sidecars"},
 		Short:             "Propose Sidecar resources that reduce proxy configuration",
 		Long:              suggestLong,
+		Annotations:       map[string]string{helpDetails: suggestDetails},
 		Example:           suggestExample,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -163,7 +171,7 @@ func newSuggestCommand(g *global) *cobra.Command {
 	flags.BoolVar(&f.Exact, "exact", false, "List every egress host in the generated Sidecars instead of using NAMESPACE/* or ./*")
 	flags.StringVar(&f.Canary, "canary", "", "Generate a trial Sidecar for one workload, such as deploy/web")
 	flags.BoolVar(&f.Force, "force", false,
-		"Continue with incomplete input or less than 7 days of traffic data, and accept the losses of --ambient")
+		"Accept incomplete data and the other risks listed in docs/reference/writing-sidecars.md")
 	g.completeFlag(cmd, "canary", completeProxies(g, &f.input))
 	return cmd
 }
