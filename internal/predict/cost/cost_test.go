@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 	"github.com/mesh-audit/mesh-audit/internal/predict/cost"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 )
 
 func predict(t *testing.T, snap *snapshot.Snapshot, brief bool) *result.Audit {
@@ -137,6 +138,20 @@ func TestLargeMessages(t *testing.T) {
 		}
 		if !slices.Equal(got, tt.want) {
 			t.Errorf("%+v: got %v", tt, got)
+		}
+	}
+}
+
+func TestSharedTransfersEqualSeparateOnes(t *testing.T) {
+	meshtest.ShareShortLists(t)
+	t.Cleanup(func() { edits.NoShortcuts = false })
+	for seed := range meshtest.Seeds(12, 100) {
+		snap := meshtest.Load(t, meshtest.Teams(seed, 1)...)[0]
+		edits.NoShortcuts = true
+		separate := predict(t, snap, true).Costs
+		edits.NoShortcuts = false
+		if diff := cmp.Diff(separate, predict(t, snap, true).Costs); diff != "" {
+			t.Errorf("seed %d (-separate +shared):\n%s", seed, diff)
 		}
 	}
 }

@@ -17,7 +17,7 @@ const (
 
 // Costs closes the ledger. The audit must be complete.
 func (l *Ledger) Costs(a *result.Audit, m *mesh.Mesh) *result.Costs {
-	l.applyPending()
+	l.shared.applyAll()
 	for i := range a.Services {
 		s := &a.Services[i]
 		owner := l.service(s.Ref)

@@ -5,8 +5,6 @@
 package cost
 
 import (
-	"slices"
-
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -22,15 +20,7 @@ type Ledger struct {
 	podBytes    map[string]int64         // result.OtherPods, by namespace
 	routes      map[routesKey][]transfer
 	segments    xdslist.Segments[*result.Resource, []transfer]
-	pending     *sharedTransfers // not applied yet
-}
-
-// sharedTransfers are the transfers of consecutive scopes that have the same lists, as those without a Sidecar do.
-type sharedTransfers struct {
-	lists    [][]transfer
-	accounts []*account // that receive any of them
-	kind     string     // of the proxies
-	proxies  int
+	shared      sharedTransfers
 }
 
 // routesKey identifies the contributions to a route configuration, which namespaces without a Sidecar share.
@@ -62,8 +52,9 @@ type account struct {
 	subsets map[subset]int64
 	facts
 
-	scopes *sharedTransfers // the last scopes whose proxies are all counted
-	group  *xds.GroupResult // the last group whose proxies were counted
+	openTransfers int              // in sharedTransfers, which counts all proxies of the last scope if there are any
+	proxiesBefore int              // sharedTransfers.proxies when the first of them was opened
+	group         *xds.GroupResult // the last group whose proxies were counted
 }
 
 type subset struct{ host, name string }
@@ -129,54 +120,19 @@ func (l *Ledger) AddScope(view *mesh.View, s *xds.ScopeResult) {
 		}
 		lists = append(lists, l.lists[key]...)
 	}
-	l.addShared(lists, kind, proxies)
+	l.shared.add(lists, kind, proxies)
 	r.inbound = true
 	for _, g := range s.Groups {
 		r.transfers = r.transfers[:0]
 		r.read("lds", g.Resources.LDS, l.remainder(result.RestInbound))
 		for _, t := range r.read("cds", g.Resources.CDS, l.remainder(result.RestInbound)) {
-			if t.apply(g.Proxies); t.to.scopes != l.pending && t.to.group != g {
+			t.apply(g.Proxies)
+			if t.to.openTransfers == 0 && t.to.group != g {
 				t.to.group = g
 				t.to.addProxies(kind, g.Proxies)
 			}
 		}
 	}
-}
-
-// addShared adds up the proxies of consecutive scopes with the same transfers, so that those are applied only once.
-func (l *Ledger) addShared(lists [][]transfer, kind string, proxies int) {
-	isSame := func(a, b []transfer) bool { return xdslist.KeyOf(a) == xdslist.KeyOf(b) }
-	if l.pending != nil && l.pending.kind == kind && slices.EqualFunc(l.pending.lists, lists, isSame) {
-		l.pending.proxies += proxies
-		return
-	}
-	l.applyPending()
-	l.pending = &sharedTransfers{lists: lists, kind: kind, proxies: proxies}
-	for _, list := range lists {
-		for i := range list {
-			if to := list[i].to; to.scopes != l.pending {
-				to.scopes = l.pending
-				l.pending.accounts = append(l.pending.accounts, to)
-			}
-		}
-	}
-}
-
-func (l *Ledger) applyPending() {
-	shared := l.pending
-	if shared == nil {
-		return
-	}
-	for _, list := range shared.lists {
-		for i := range list {
-			list[i].apply(shared.proxies)
-		}
-	}
-	for _, to := range shared.accounts {
-		to.addProxies(shared.kind, shared.proxies)
-	}
-	*shared = sharedTransfers{} // accounts still point to it
-	l.pending = nil
 }
 
 func (t *transfer) apply(proxies int) {
