@@ -13,6 +13,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // drafter writes the host lists of the Sidecars for one level. It predicts no configuration.
@@ -22,6 +23,8 @@ type drafter struct {
 	drafted  map[snapshot.Key]bool   // new workload Sidecars
 	labeled  map[[3]string][]*client // by namespace, label and value; built on first use
 	imported *importedServices       // see importedBy
+
+	serviceIndexes xdslist.Recent
 }
 
 // newTrialDrafter drafts the Sidecars of a level without changing the report.

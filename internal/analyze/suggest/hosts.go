@@ -197,8 +197,8 @@ func (dr *drafter) writeHosts(d *draft) (changed bool) {
 		if len(d.missing) > 0 {
 			l.limits = []entry{{"*", "*"}}
 			for _, proxy := range samplesOf(d.clients) {
-				from := dr.imports.Unscoped(proxy).Egress[0]
-				l.addHosts(dr.index(proxy.View), dr.importedBy(from), missingOn(listener, from, d.missing), false)
+				from := dr.importedBy(dr.imports.Unscoped(proxy), 0)
+				l.addHosts(dr.index(proxy.View), from, missingOn(listener, from.EgressListener, d.missing), false)
 				if listener.GetPort() == nil {
 					l.addUndefined(dr.index(proxy.View), d.missing)
 				}
@@ -270,15 +270,16 @@ func (dr *drafter) narrow(d *draft, index int, listener *networking.IstioEgressL
 	hosts := maps.Clone(d.needs)
 	hosts.merge(d.support)
 	for _, s := range t.scopes {
+		from := dr.importedBy(s, index)
 		if !dr.Exact {
-			for _, namespace := range dr.mostlyNeeded(s, s.Egress[index], d.needs) {
+			for _, namespace := range dr.mostlyNeeded(s, from, d.needs) {
 				if namespace != t.namespace {
 					l.addNamespace(namespace, "the entire namespace is imported, because the workloads may need at least half of its services")
 				}
 			}
 		}
 		dr.addUnknownNamespaces(l, s.View, d.needs)
-		l.addHosts(dr.index(s.View), dr.importedBy(s.Egress[index]), hosts, true)
+		l.addHosts(dr.index(s.View), from, hosts, true)
 		l.addUndefined(dr.index(s.View), d.needs)
 	}
 	return l
@@ -320,9 +321,9 @@ func (d *draft) replaceable(e entry) bool {
 }
 
 // mostlyNeeded lists the namespaces of which at least half of the visible services, and more than one, are needed.
-func (dr *drafter) mostlyNeeded(s *scope.Scope, from *scope.EgressListener, hosts needs) []string {
+func (dr *drafter) mostlyNeeded(s *scope.Scope, from *importedServices, hosts needs) []string {
 	needed := map[string]int{}
-	for _, i := range dr.importedBy(from).positionsOf(hosts) {
+	for _, i := range from.positionsOf(hosts) {
 		needed[from.Services[i].Namespace]++
 	}
 	return slices.DeleteFunc(sortedKeys(needed), func(namespace string) bool {
@@ -337,58 +338,4 @@ func (dr *drafter) mostlyNeeded(s *scope.Scope, from *scope.EgressListener, host
 		}
 		return needed[namespace] < 2 || 2*needed[namespace] < visible
 	})
-}
-
-// importedServices indexes an egress listener, so that drafting a Sidecar does not read every service of the mesh.
-type importedServices struct {
-	*scope.EgressListener
-	byHost, byNamespace map[string][]int // positions in Services
-	routes              routeSet
-}
-
-// importedBy caches one index, because consecutive drafts mostly narrow the same listener.
-func (dr *drafter) importedBy(listener *scope.EgressListener) *importedServices {
-	if dr.imported == nil || dr.imported.EgressListener != listener {
-		x := &importedServices{listener, make(map[string][]int, len(listener.Services)), map[string][]int{}, dr.importedRoutes(listener)}
-		for i, svc := range listener.Services {
-			x.byHost[svc.Host] = append(x.byHost[svc.Host], i)
-			x.byNamespace[svc.Namespace] = append(x.byNamespace[svc.Namespace], i)
-		}
-		dr.imported = x
-	}
-	return dr.imported
-}
-
-func (x *importedServices) positionsOf(hosts needs) (positions []int) {
-	for host := range hosts {
-		if hosts.has(host) {
-			positions = append(positions, x.byHost[host]...)
-		}
-	}
-	return positions
-}
-
-// relevantTo returns, in order, the services that a list can import once it has some hosts.
-func (x *importedServices) relevantTo(l *hostList, hosts needs) (services []*scope.Service) {
-	if len(l.patterns["*"]) > 0 {
-		return x.Services
-	}
-	namespaces := sortedKeys(l.patterns)
-	positions := x.positionsOf(hosts)
-	for _, i := range positions {
-		svc := x.Services[i]
-		importsOthers := dependency.IsGenerated(svc.Service) || len(svc.Aliases) > 0 || hostname.IsWildcard(svc.Host) ||
-			!validEntry(svc.Namespace+"/"+svc.Host) || l.hasVariable(svc.Host)
-		if importsOthers && !slices.Contains(namespaces, svc.Namespace) {
-			namespaces = append(namespaces, svc.Namespace)
-		}
-	}
-	for _, namespace := range namespaces {
-		positions = append(positions, x.byNamespace[namespace]...)
-	}
-	slices.Sort(positions)
-	for _, i := range slices.Compact(positions) {
-		services = append(services, x.Services[i])
-	}
-	return services
 }

@@ -2,10 +2,12 @@ package suggest
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // Level is the unit for which Sidecars list hosts.
@@ -148,10 +150,14 @@ func (dr *drafter) omittedServices(drafts []*draft) LevelSummary {
 	for _, cost := range dr.current.Audit.Services {
 		costs[entry{cost.Namespace, cost.Host}] = cost.Bytes
 	}
-	var imported map[string]int64
+	sumUp := func(services []*scope.Service) namespaceCosts { return namespaceCosts{}.add(services, costs, 1) }
+	var shared xdslist.Recent
+	var imported namespaceCosts
 	for i, d := range drafts {
-		if i == 0 || drafts[i-1].target != d.target && !slices.Equal(drafts[i-1].target.scopes[0].Services, d.target.scopes[0].Services) {
-			imported = costsByNamespace(d.target.scopes[0], costs)
+		if i == 0 || drafts[i-1].target != d.target {
+			o := overlayOf(d.target.scopes[0])
+			imported = maps.Clone(xdslist.Cached(&shared, o.shared.Services, sumUp))
+			imported.add(o.removed, costs, -1).add(o.added, costs, 1)
 		}
 		saved := imported["*"]
 		list := hostList{namespace: d.target.namespace}
@@ -174,11 +180,12 @@ func (dr *drafter) omittedServices(drafts []*draft) LevelSummary {
 	return summary
 }
 
-// costsByNamespace returns the bytes of a scope's services in each namespace. The key "*" has their sum.
-func costsByNamespace(s *scope.Scope, costs map[entry]int64) map[string]int64 {
-	sums := map[string]int64{}
-	for _, svc := range s.Services {
-		bytes := costs[entry{svc.Namespace, svc.Host}]
+// namespaceCosts has the bytes of the services in each namespace. The key "*" has their sum.
+type namespaceCosts map[string]int64
+
+func (sums namespaceCosts) add(services []*scope.Service, costs map[entry]int64, sign int64) namespaceCosts {
+	for _, svc := range services {
+		bytes := sign * costs[entry{svc.Namespace, svc.Host}]
 		sums[svc.Namespace] += bytes
 		sums["*"] += bytes
 	}

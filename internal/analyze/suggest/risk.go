@@ -2,6 +2,7 @@ package suggest
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // riskAssessor predicts what would happen to requests for the hosts that a Sidecar omits.
@@ -29,22 +31,45 @@ type exposure map[Outcome][]string
 
 // exposureKey has everything that outcome reads.
 type exposureKey struct {
-	services                       **scope.Service // the first; namespaces share the list
+	services                       xdslist.Key[*scope.Service]
 	captured                       string
 	blocks, answersDNS, usesEgress bool
 }
 
-func (ra *riskAssessor) exposureOf(proxy *mesh.Proxy, after *scope.Scope, captured []int) exposure {
-	services := ra.base.scopeOf(proxy).Services
-	if len(services) == 0 {
-		return nil
-	}
+func (ra *riskAssessor) exposureOf(proxy *mesh.Proxy, before, after *scope.Scope, captured []int) exposure {
 	key := exposureKey{
-		&services[0], fmt.Sprint(captured), blocksUnknownHosts(after), proxy.AnswersDNS(), after.OutboundPolicy.GetEgressProxy() != nil,
+		xdslist.KeyOf(before.Services), fmt.Sprint(captured),
+		blocksUnknownHosts(after), proxy.AnswersDNS(), after.OutboundPolicy.GetEgressProxy() != nil,
 	}
 	if known := ra.exposures[key]; known != nil {
 		return known
 	}
+	classify := func(services []*scope.Service) exposure { return ra.classify(services, proxy, after, captured) }
+	if o := overlayOf(before); o.shared == before {
+		ra.exposures[key] = classify(before.Services)
+	} else {
+		ra.exposures[key] = ra.exposureOf(proxy, o.shared, after, captured).with(classify(o.removed), classify(o.added))
+	}
+	return ra.exposures[key]
+}
+
+// with returns a copy that shares the unchanged lists.
+func (e exposure) with(removed, added exposure) exposure {
+	out := maps.Clone(e)
+	for _, outcome := range Outcomes {
+		var positions []int
+		for _, host := range removed[outcome] {
+			i, _ := slices.BinarySearch(e[outcome], host)
+			positions = append(positions, i)
+		}
+		if len(positions)+len(added[outcome]) > 0 {
+			out[outcome] = xdslist.Splice(e[outcome], positions, added[outcome], strings.Compare)
+		}
+	}
+	return out
+}
+
+func (ra *riskAssessor) classify(services []*scope.Service, proxy *mesh.Proxy, after *scope.Scope, captured []int) exposure {
 	hosts := exposure{}
 	for _, svc := range services {
 		if !svc.Pulled && !dependency.IsPlaceholder(svc.Service) && svc.Resolution != mesh.Alias {
@@ -55,14 +80,13 @@ func (ra *riskAssessor) exposureOf(proxy *mesh.Proxy, after *scope.Scope, captur
 	for _, list := range hosts {
 		slices.Sort(list)
 	}
-	ra.exposures[key] = hosts
 	return hosts
 }
 
 // assess classifies the hosts that a proxy would no longer import by what happens to a request for them.
 func (ra *riskAssessor) assess(proxy *mesh.Proxy, m *model, config *result.Resources) (out []Risk) {
 	after := m.scopeOf(proxy)
-	hosts := ra.exposureOf(proxy, after, capturedPorts(proxy, config))
+	hosts := ra.exposureOf(proxy, ra.base.scopeOf(proxy), after, capturedPorts(proxy, config))
 	for _, outcome := range Outcomes {
 		risk := Risk{Outcome: outcome, exposed: hosts[outcome], kept: map[string]bool{}}
 		for _, svc := range after.Services {
