@@ -1,6 +1,8 @@
 package suggest
 
 import (
+	"sync"
+
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/capacity"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
@@ -11,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/pushes"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
@@ -24,6 +27,7 @@ type baseline struct {
 	views        []*mesh.View  // the control planes that read its Sidecars
 	current      *audit.Computation
 	network      *dataplane.Network
+	inventory    func() *inventory.Inventory // not the network's, which a concurrent comparison changes
 	capacity     *result.Capacity
 	base         *model
 	dependencies *dependency.Index
@@ -44,6 +48,7 @@ func newBaseline(current *audit.Computation, home *mesh.Cluster, seen *traffic.S
 		snap: snap, traffic: seen, home: home, views: current.Mesh().ViewsOf(home), current: current,
 		dependencies: dependency.New(current.Mesh(), seen),
 		network:      networkOf(current),
+		inventory:    sync.OnceValue(func() *inventory.Inventory { return inventory.Of(current.Mesh()) }),
 		capacity:     capacity.Estimate(capacity.Question{Snapshot: snap, Audit: current.Audit}),
 		indexes:      map[string]*dependency.Hosts{},
 		graphs:       map[*scope.Scope]*routeGraph{},

@@ -52,7 +52,7 @@ func (dr *drafter) missingPods() needs {
 		}
 		for _, host := range sortedKeys(used) {
 			service, assumed := inventory.AssumedBackend(dr.snap, host)
-			isUnknown := view.ServicesByHost(host) == nil && dr.network.MeshInventory().Host(host).Presence == inventory.Unknown
+			isUnknown := view.ServicesByHost(host) == nil && dr.inventory().Host(host).Presence == inventory.Unknown
 			if (assumed || isUnknown) && host != dependency.APIServer(view) {
 				owners.add(dr.index(view).NamespaceOf(host), "Service "+service.Name)
 			}

@@ -145,7 +145,7 @@ func (eb *evidenceBuilder) assignEvidence() {
 // assignEnded keeps the hosts of calls that might be yearly. A needed host only limits narrowing, so no removed import is restored.
 func (eb *evidenceBuilder) assignEnded(byNamespace map[string][]*target, elsewhere map[string]bool) {
 	for _, r := range eb.dependencies.MightRecur() {
-		isDeleted := r.Undefined && eb.network.MeshInventory().Host(r.Host).Presence == inventory.Absent
+		isDeleted := r.Undefined && eb.inventory().Host(r.Host).Presence == inventory.Absent
 		if isDeleted || elsewhere[r.Client.String()] {
 			continue
 		}

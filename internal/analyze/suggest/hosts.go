@@ -291,7 +291,7 @@ func (dr *drafter) addUnknownNamespaces(l *hostList, view *mesh.View, hosts need
 	for _, host := range sortedKeys(hosts) {
 		namespace := dr.index(view).NamespaceOf(host)
 		isUndefined := namespace != "" && view.ServicesByHost(host) == nil && host != dependency.APIServer(view)
-		if isUndefined && validEntry(namespace+"/*") && dr.network.MeshInventory().Host(host).Presence == inventory.Unknown {
+		if isUndefined && validEntry(namespace+"/*") && dr.inventory().Host(host).Presence == inventory.Unknown {
 			l.addNamespace(namespace, "for "+host+" ("+hosts[host]+"), whose routes and headless Services are not in the input")
 		}
 	}

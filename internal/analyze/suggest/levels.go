@@ -65,20 +65,28 @@ func (c *client) gainedHost() bool {
 	return false
 }
 
+func (o *Options) comparesLevels() bool { return o.Canary == "" && !o.DeclaredOnly && !o.AddOnly }
+
+// proposedLevel returns a summary without figures.
+func (p *proposer) proposedLevel() LevelSummary {
+	if i := slices.IndexFunc(p.targets, p.listsWorkloads); i >= 0 && p.Per == "" {
+		return LevelSummary{Level: PerWorkload, OnlyIn: p.targets[i].namespace, Proposed: true}
+	}
+	return LevelSummary{Level: cmp.Or(p.Per, PerNamespace), Proposed: true}
+}
+
 // compareLevels adds the saving and the backtest of both levels to the report.
 func (p *proposer) compareLevels() error {
-	if p.Canary != "" || p.DeclaredOnly {
+	if !p.comparesLevels() {
 		return nil
 	}
 	if err := p.begin("comparing namespace and workload Sidecars"); err != nil {
 		return err
 	}
 	total := p.report.Available
-	proposed := LevelSummary{Level: cmp.Or(p.Per, PerNamespace), Proposed: true, Sidecars: total.Sidecars, SavedBytes: total.Saving.Bytes}
-	if i := slices.IndexFunc(p.targets, p.listsWorkloads); i >= 0 && p.Per == "" {
-		proposed.Level = PerWorkload
-		proposed.OnlyIn = p.targets[i].namespace
-	}
+	proposed := p.proposedLevel()
+	proposed.Sidecars = total.Sidecars
+	proposed.SavedBytes = total.Saving.Bytes
 	history := newHistory(p.invocation, p.evidence)
 	remaining := sizesOf(p.current.Audit).of(p.sidecarClients()).bytes() - proposed.SavedBytes
 	for _, own := range p.draftersToCompare(proposed) {
@@ -135,12 +143,24 @@ func (dr *drafter) heldBack() (names []string) {
 
 // estimate predicts no configuration. It adjusts the exact saving of the proposals by the services that this level also omits, or keeps.
 func (dr *drafter) estimate(proposed []*draft, proposedBytes int64) (LevelSummary, error) {
-	drafts, err := dr.drafts()
-	summary := dr.omittedServices(drafts)
+	summary, err := dr.summarizeDrafts()
 	if summary.SavedBytes > 0 {
 		summary.SavedBytes += max(proposedBytes-dr.omittedServices(proposed).SavedBytes, 0) // shared listeners, for example
 	}
 	return summary, err
+}
+
+// summarizeDrafts returns omittedServices for the drafts of this level.
+func (dr *drafter) summarizeDrafts() (LevelSummary, error) {
+	if known, isCached := dr.byLevel[dr.Per]; isCached {
+		return known, nil
+	}
+	drafts, err := dr.drafts()
+	if err != nil {
+		return LevelSummary{}, err
+	}
+	dr.byLevel[dr.Per] = dr.omittedServices(drafts)
+	return dr.byLevel[dr.Per], nil
 }
 
 // omittedServices adds up the mean sizes of the services that some drafts omit.

@@ -66,11 +66,7 @@ func (v *verifier) objections(changed *audit.Computation) (list []objection, err
 
 // answerObjections imports the hosts that diff would miss, and rejects the drafts that it would still not pass.
 // It reports whether the Sidecars must be drafted again.
-func (p *proposer) answerObjections(drafts []*draft, applied *audit.Computation) (again bool, err error) {
-	list, err := p.verifier.objections(applied)
-	if err != nil {
-		return false, err
-	}
+func (p *proposer) answerObjections(list []objection, drafts []*draft) (again bool) {
 	for _, o := range list {
 		for _, d := range o.concerns(drafts) {
 			if d.needs.has(o.host) || d.missing.has(o.host) || d.target.scopes[0].Service(o.host) == nil {
@@ -83,14 +79,14 @@ func (p *proposer) answerObjections(drafts []*draft, applied *audit.Computation)
 		}
 	}
 	if again {
-		return true, nil
+		return true
 	}
 	for _, o := range list {
 		for _, d := range slices.DeleteFunc(o.concerns(drafts), isRejected) {
 			p.reject(d, o.text)
 		}
 	}
-	return false, nil
+	return false
 }
 
 // clientsOf returns the clients of a draft that an objection names, or all of them if it names none.

@@ -42,19 +42,17 @@ func (p *proposer) proposeSidecars(depth verification) error {
 	for _, d := range all {
 		d.inheritAcknowledgments()
 	}
-	applied, err := p.verify(all)
+	applied, err := p.verify(all, depth)
 	if err != nil {
 		return err
 	}
 	drafts := slices.DeleteFunc(slices.Clone(all), isRejected)
 	if len(drafts) > 0 && depth == configurationAndRequests {
-		if err := p.verifyRequests(drafts, applied); err != nil {
-			return err
-		}
-		again, err := p.answerObjections(drafts, applied)
+		objections, err := p.traceRequests(drafts, applied)
 		if err != nil {
 			return err
 		}
+		again := p.answerObjections(objections, drafts)
 		if again {
 			return p.proposeSidecars(depth)
 		}
@@ -74,6 +72,16 @@ func (p *proposer) proposeSidecars(depth verification) error {
 		return audit.Compute(p.snap.WithCluster(p.home.RemoteName(), config), audit.Options{Brief: true, Sizes: true})
 	}
 	return nil
+}
+
+// traceRequests rejects the drafts that change a known request, and returns diff's objections.
+func (p *proposer) traceRequests(drafts []*draft, applied *audit.Computation) ([]objection, error) {
+	wait := p.startAhead(p.prepareLevels)
+	defer wait()
+	if err := p.verifyRequests(drafts, applied); err != nil {
+		return nil, err
+	}
+	return p.verifier.objections(applied)
 }
 
 func (r *Report) proposedSidecars() (list []sidecar) {

@@ -7,11 +7,12 @@ type requirements struct {
 	presumed    map[*client]*hostEvidence // hosts whose use diff cannot rule out
 	inseparable map[*client]bool          // a Sidecar of the client's own failed verification
 	byTarget    map[*target]needs         // cache of needsOfTarget
+	byLevel     map[Level]LevelSummary    // cache of summarizeDrafts
 }
 
 func newRequirements(ev *evidence, omitted omissions) *requirements {
 	return &requirements{
-		evidence: ev, omitted: omitted,
+		evidence: ev, omitted: omitted, byLevel: map[Level]LevelSummary{},
 		presumed: map[*client]*hostEvidence{}, inseparable: map[*client]bool{}, byTarget: map[*target]needs{},
 	}
 }
@@ -23,7 +24,17 @@ func (req *requirements) presume(c *client, host, reason string) {
 	}
 	req.presumed[c].declared.add(host, reason)
 	clear(req.byTarget)
+	clear(req.byLevel)
 }
+
+// keepWithNamespace prevents a client from getting its own Sidecar.
+func (req *requirements) keepWithNamespace(c *client) {
+	req.inseparable[c] = true
+	clear(req.byLevel)
+}
+
+// isAmended reports whether verification has added requirements.
+func (req *requirements) isAmended() bool { return len(req.presumed)+len(req.inseparable) > 0 }
 
 // needsOfTarget returns the hosts that all clients of a target require, including the clients that have no proxy now.
 func (req *requirements) needsOfTarget(t *target) needs {

@@ -15,9 +15,13 @@ const repairRounds = 3
 
 // verify rejects the drafts that change the configuration of a needed host, and returns the mesh with the other drafts.
 // A Sidecar affects only its own namespace, so each round checks all drafts in one mesh.
-func (p *proposer) verify(drafts []*draft) (*audit.Computation, error) {
+func (p *proposer) verify(drafts []*draft, depth verification) (*audit.Computation, error) {
 	if len(drafts) == 0 {
 		return p.current, nil
+	}
+	if depth == configurationAndRequests {
+		wait := p.startAhead(func() { p.verifier.prepareNetwork(drafts) })
+		defer wait()
 	}
 	applied, err := p.current.Change(p.withDrafts(drafts), p.counter("computing configuration with the Sidecars", "proxies"))
 	if err != nil {
@@ -67,7 +71,7 @@ func (d *draft) isSplit() bool {
 func (p *proposer) undoRejectedSplits(drafts []*draft) bool {
 	clients := clientsOf(slices.DeleteFunc(slices.Clone(drafts), func(d *draft) bool { return !d.rejected || !d.isSplit() }))
 	for _, c := range clients {
-		p.inseparable[c] = true
+		p.keepWithNamespace(c)
 	}
 	return len(clients) > 0
 }
