@@ -21,7 +21,8 @@ type Builder struct {
 	inboundShapes *inboundShapes
 	patchKeys     map[*patch.Set]string // see patchKey
 
-	extensionObjects map[string]result.EnvoyObjects // see objectsOf; nil until it is needed
+	extensionObjects map[string]result.EnvoyObjects    // see objectsOf; nil until it is needed
+	structObjects    map[[2]string]result.EnvoyObjects // see filterObjects
 	aliasDomains     func() map[string]bool
 	commonPorts      map[commonPortsKey]*commonPorts
 }
@@ -31,6 +32,7 @@ func New(r *run.Run, patcher *patch.Patcher, filters *filter.Builder, routes *ro
 	return &Builder{
 		Run: r, patcher: patcher, filters: filters, routes: routes,
 		inboundShapes: &inboundShapes{}, patchKeys: map[*patch.Set]string{}, commonPorts: map[commonPortsKey]*commonPorts{},
-		aliasDomains: sync.OnceValue(func() map[string]bool { return findAliasDomains(r.View) }),
+		structObjects: map[[2]string]result.EnvoyObjects{},
+		aliasDomains:  sync.OnceValue(func() map[string]bool { return findAliasDomains(r.View) }),
 	}
 }

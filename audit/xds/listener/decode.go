@@ -42,7 +42,10 @@ func (b *Builder) decode(fc *listenerv3.FilterChain) *decodedChain {
 			if f.GetConfigDiscovery() != nil {
 				c.extensions = append(c.extensions, f.GetName())
 			}
-			c.objects.Add(envoy.FilterObjects(f.GetTypedConfig()))
+			c.objects.Add(b.filterObjects(f.GetTypedConfig()))
+			for _, h := range managers[i].GetHttpFilters() {
+				c.objects.Add(b.filterObjects(h.GetTypedConfig()))
+			}
 			if managers[i] != nil {
 				c.addManager(managers[i], f, fc)
 			}
@@ -64,7 +67,6 @@ func (c *decodedChain) addManager(m *hcmv3.HttpConnectionManager, f *listenerv3.
 	inline := envoy.RouteConfigurationObjects(m.GetRouteConfig()) // the listener's size accounts for the routes themselves
 	c.objects.Add(result.EnvoyObjects{LuaScripts: inline.LuaScripts, LuaBytes: inline.LuaBytes})
 	for _, h := range m.GetHttpFilters() {
-		c.objects.Add(envoy.FilterObjects(h.GetTypedConfig()))
 		if h.GetConfigDiscovery() != nil {
 			c.extensions = append(c.extensions, h.GetName())
 		}

@@ -1,13 +1,17 @@
 package listener
 
 import (
+	"strings"
+
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/types/known/anypb"
 	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 )
 
 // objectsOf counts the scripts and modules of a chain. Envoy instantiates a filter from ECDS for each chain that refers to it.
@@ -24,6 +28,21 @@ func (b *Builder) objectsOf(c *decodedChain) result.EnvoyObjects {
 		out.Add(objects)
 	}
 	return out
+}
+
+// filterObjects decodes each distinct TypedStruct once. Nearly every chain has those of Istio's own filters.
+// With 4,000 services, that saves 2% of the CPU time of scope.
+func (b *Builder) filterObjects(config *anypb.Any) result.EnvoyObjects {
+	if !strings.HasSuffix(config.GetTypeUrl(), ".TypedStruct") || edits.NoShortcuts {
+		return envoy.FilterObjects(config)
+	}
+	key := [2]string{config.GetTypeUrl(), string(config.GetValue())}
+	objects, isCached := b.structObjects[key]
+	if !isCached {
+		objects = envoy.FilterObjects(config)
+		b.structObjects[key] = objects
+	}
+	return objects
 }
 
 // countExtensions returns the objects of the extension configurations that EnvoyFilters add, by name.
