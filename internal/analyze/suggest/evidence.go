@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
 )
 
@@ -36,7 +37,9 @@ type evidenceBuilder struct {
 
 // gatherEvidence ignores the most recent part of the traffic data, if that duration is not 0.
 func gatherEvidence(b *baseline, ignored time.Duration, force bool) *evidence {
+	waitForRecords := background.Start(b.dependencies.All)
 	builder := evidenceBuilder{groupClients(b), ignored}
+	waitForRecords()
 	builder.force = force && !b.traffic.Expired()
 	builder.assignEvidence()
 	return builder.evidence
