@@ -104,7 +104,8 @@ func (a *Analysis) checkSkippedPolicies(ctx context.Context, sides [2]Side, egre
 		if (f.Fate == broken || f.Fate == uncertain) && slices.Contains(reasons, f.After.Reason) {
 			a.diff().Gaps = append(a.diff().Gaps, effect.Unknown("network-policy-denies", result.Ref{},
 				"the NetworkPolicies in the input no longer allow requests from pod %s/%s to %s:%d. "+
-					"The requests will fail unless a NetworkPolicy outside the input allows them",
+					"The requests will fail unless a NetworkPolicy outside the input allows them. "+
+					"Allow the requests in a NetworkPolicy, or add the other policies with -f or --on.",
 				f.From.Namespace, effect.Wording(f.From.Name), f.Call.Host, f.Call.Port))
 			break
 		}

@@ -50,7 +50,8 @@ func (c *Comparison) checkCNIPolicies() {
 		if isPolicy, _ := snapshot.CNIPolicyKind(gap.Object.Kind); isPolicy && moved[gap.Object.Namespace] != "" {
 			c.gaps.Block("ambient-cni-policy", gap.Object,
 				"mesh-audit does not evaluate this kind of network policy. The policy may block %s after the workload's "+
-					"data plane mode changes. Ambient mode uses TCP port 15008 instead of the application's ports", moved[gap.Object.Namespace])
+					"data plane mode changes. Ambient mode uses TCP port 15008 instead of the application's ports. "+
+					"Check that the policy allows that port.", moved[gap.Object.Namespace])
 		}
 	}
 }

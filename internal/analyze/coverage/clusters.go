@@ -15,7 +15,8 @@ func (c *Comparison) checkAmbientClusters() {
 	}
 	if len(c.edits) > 0 && (usesAmbient(c.Base) || usesAmbient(c.Head)) {
 		c.gaps.Block("ambient-multicluster", result.Ref{},
-			"the mesh has ambient pods and several clusters. Ambient traffic between clusters is not modeled, and this change may affect it")
+			"the mesh has ambient pods and several clusters. Ambient traffic between clusters is not modeled, and this change may affect it. "+
+				"Test the requests between the clusters before you deploy the change.")
 	}
 }
 

@@ -111,7 +111,8 @@ func (c *Comparison) checkFixedAddresses() {
 		switch use := is[address]; {
 		case old != nil && (now == nil || !declaresAddress(now.Spec, address)) && changesAddresses(old, head.Snapshot):
 			c.gaps.Block("address-removed", old.Ref(), "this Service no longer has the address %s, but %s still refers to that address. "+
-				"Connections to it fail unless another load balancer takes it over", address, effect.Wording(use.setting))
+				"Connections to it fail unless another load balancer takes it over. "+
+				"Restore the address, or update the setting that refers to it.", address, effect.Wording(use.setting))
 		case now == nil && was[address] == fixedAddress{} && use.network != "" && head.Multicluster() &&
 			slices.Contains(slices.Collect(maps.Values(was)), use):
 			c.gaps.Add(effect.Bind(effect.Unknown("unknown-gateway-address", result.Ref{},

@@ -82,7 +82,8 @@ func (c *Comparison) checkRemoteSecrets(before, after *snapshot.Snapshot) {
 		if !slices.ContainsFunc(kept, same) && !after.Running() { // Secrets are not read from a running cluster
 			c.gaps.Add(effect.Bind(effect.Unknown("remote-secret-removed", old,
 				"this remote secret is removed or loses its istio/multiCluster label. "+
-					"Unless another Secret replaces it, istiod stops discovering the Services and endpoints of that cluster")))
+					"Unless another Secret replaces it, istiod stops discovering the Services and endpoints of that cluster. "+
+					"Restore the Secret and its label, or check that no client needs that cluster.")))
 		}
 	}
 }

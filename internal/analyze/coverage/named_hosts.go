@@ -24,7 +24,8 @@ func (c *Comparison) checkOperatorHosts() {
 		i := slices.IndexFunc(removed, mayCreate)
 		if r.Undefined && i >= 0 && !slices.ContainsFunc(kept, mayCreate) && c.selectsClient(r) {
 			c.gaps.Add(effect.Bind(effect.Unknown("operator-host", r.Source,
-				"The change removes or renames %s %s/%s, whose operator might create Service %s. %s still names that Service.",
+				"The change removes or renames %s %s/%s, whose operator might create Service %s. %s still names that Service. "+
+					"Update the host in that workload, or check that the Service still exists after the change.",
 				removed[i].Kind, removed[i].Namespace, removed[i].Name, r.Service().Name, r.Client)))
 		}
 	}

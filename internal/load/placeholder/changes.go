@@ -112,7 +112,8 @@ func (x *index) providerGaps(before *index) (gaps []result.Gap) {
 		if !x.control.configKnown && !assumedBefore {
 			gaps = append(gaps, effect.Unknown("unknown-provider", p.from, "Authorization provider %s cannot be checked, "+
 				"because the mesh configuration is not in the input. If the provider is undefined, "+
-				"istiod denies the requests that this policy matches.", p.name))
+				"istiod denies the requests that this policy matches. "+
+				"Add the mesh configuration with -f, or use --on with a cluster or its snapshot.", p.name))
 		}
 	}
 	return gaps
@@ -217,7 +218,8 @@ func InjectorGaps(base, head *snapshot.Snapshot) []result.Gap {
 		if previous != nil && before[injection.Revision(previous.Labels)] && revision != "" && !after[revision] {
 			gaps = append(gaps, effect.Unknown("namespace-revision", ns.Ref(),
 				"No istiod in the input serves revision %s. "+
-					"Unless that revision is installed separately, new pods in this namespace get no sidecar.", revision))
+					"Unless that revision is installed separately, new pods in this namespace get no sidecar. "+
+					"Correct the revision label, or add the manifests of that istiod with -f.", revision))
 		}
 	}
 	return append(gaps, workloadRevisionGaps(base, head, before, after)...)
@@ -239,7 +241,8 @@ func workloadRevisionGaps(base, head *snapshot.Snapshot, before, after map[strin
 			gaps = append(gaps, effect.Unknown("workload-revision",
 				result.Ref{Kind: key.Kind, Namespace: key.Namespace, Name: key.Name, Source: pod.Source},
 				"No istiod in the input serves revision %s. "+
-					"Unless that revision is installed separately, this workload's new pods get no working proxy.",
+					"Unless that revision is installed separately, this workload's new pods get no working proxy. "+
+					"Correct the revision label, or add the manifests of that istiod with -f.",
 				revision))
 		}
 	}
