@@ -106,12 +106,18 @@ func TestVerdictsWithoutWorkloads(t *testing.T) {
 			}
 		}
 	}
-	for _, input := range inputs {
+	// The known disagreements with the complete mesh, for each input. With Services, no outage passes.
+	type disagreements struct{ blocked, missed int }
+	known := []disagreements{{0, 0}, {2, 1}}
+	if meshtest.Thorough() {
+		known = []disagreements{{3, 0}, {14, 3}}
+	}
+	for i, input := range inputs {
 		harmless, outages := counts[[3]string{input, "passed"}], counts[[3]string{input, "failed"}]
 		blocked, missed := counts[[3]string{input, "passed", "incomplete"}], counts[[3]string{input, "failed", "passed"}]
 		t.Logf("%s: %d of %d harmless edits are incomplete, and %d of %d outages pass", input, blocked, harmless, missed, outages)
-		if 10*blocked > harmless || 10*missed > outages || min(harmless, outages) < 10 {
-			t.Errorf("%s: want at most one in ten of each", input)
+		if blocked != known[i].blocked || missed != known[i].missed || min(harmless, outages) < 10 {
+			t.Errorf("%s: want %+v, among at least 10 harmless edits and 10 outages", input, known[i])
 		}
 	}
 }
