@@ -64,7 +64,7 @@ func RunAll(ctx context.Context, p *settings.Plan, o PlanOptions) (*Outcome, err
 		checks = slices.Concat([]*Check{c}, checks, r.checkUnlisted(ctx, c))
 	}
 	for _, name := range p.Dropped {
-		checks = append(checks, &Check{name: name, state: dropped, err: errDropped})
+		checks = append(checks, &Check{Sources: settings.Sources{Environment: name}, name: name, state: dropped, err: errDropped})
 	}
 	r.reportUnused(checks)
 	outcome, err := combine(checks, p.Skipped)
