@@ -181,6 +181,7 @@ func TestDiffProperties(t *testing.T) {
 				t.Error("saved reports pass although no request was traced")
 			}
 			saved.Result = there.Result
+			saved.Reasons = there.Reasons
 			saved.SummarizeImpact(true) // Derived from the requests copied above.
 			if diff := cmp.Diff(there, saved); diff != "" {
 				t.Errorf("-sources +saved:\n%s", diff)

@@ -70,7 +70,7 @@ func TestOutageTLSSecret(t *testing.T) {
 	in := func(namespace string) string {
 		return m.object("cert-manager.io/v1", "Certificate", namespace+"/site", "secretName: site")
 	}
-	m.diff(gateway+in("edge"), gateway, 3, "No manifest provides TLS Secret edge/site")
+	m.diff(gateway+in("edge"), gateway, 3, "no manifest provides TLS Secret edge/site")
 	m.diff(gateway+in("shop"), gateway+in("edge"), 0, "")
 
 	saved := t.TempDir() + "/mesh.snap"

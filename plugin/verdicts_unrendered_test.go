@@ -132,7 +132,9 @@ func TestUnrenderedEditsAreNamed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			commitAll(t, c.base, c.base.edited(t, c.file, c.old, c.replacement))
 			status, stdout, stderr := run(t, "diff", "--base", "HEAD^", "-o", "markdown")
-			isNamed := strings.Contains(stdout, strings.ReplaceAll(c.file, "_", `\_`)+": The edit was not analyzed")
+			file := strings.ReplaceAll(c.file, "_", `\_`)
+			isCause := strings.Contains(stdout, "INCOMPLETE: the edit was not analyzed") && strings.Contains(stdout, "**Cause:** "+file+"\n")
+			isNamed := isCause || strings.Contains(stdout, file+": The edit was not analyzed")
 			if status != c.status || isNamed != c.isNamed {
 				t.Fatalf("exit code %d, want %d (named: %t):\n%s%s", status, c.status, c.isNamed, stdout, stderr)
 			}
@@ -165,7 +167,7 @@ func TestFilesOfAHelmfileThatIsNotEvaluated(t *testing.T) {
 		t.Errorf("init:\n%s%s", stdout, stderr)
 	}
 	status, stdout, _ := run(t, "diff", "--base", "HEAD^", "-o", "markdown")
-	if status != noVerdict || !strings.Contains(stdout, "The edit of "+included) {
+	if status != noVerdict || !strings.Contains(stdout, "the edit of "+included) {
 		t.Errorf("exit code %d:\n%s", status, stdout)
 	}
 	repository{".mesh-audit.yaml": "{fail-on: lost, environments: {default: {filename: [.], recursive: true, exclude: ['helmfile*']}}}"}.

@@ -209,7 +209,7 @@ func mergeTargets(byTarget [][][]string) (merged [][][]string, counts []int) {
 func AccessMarkdown(out io.Writer, r *result.AccessReport) error {
 	m := &markdown{left: markdownLimit - markdownTail}
 	m.add("### mesh-audit access\n\n" + plain(accessHeadline(r)) + "\n")
-	m.unread(r.Diagnostics, r.Gaps)
+	m.unread(unreadHeading, r.Diagnostics, r.Gaps)
 	if len(r.Unreachable) > 0 {
 		m.add("\n**" + unreachableLabel + "** " + plain(unreachableText(r, namedRequests)) + "\n")
 	}

@@ -54,22 +54,22 @@ func Diff(out io.Writer, d *result.Diff, o DiffOptions) error {
 func (w *diffWriter) details(suggested map[string]bool) {
 	d, o := w.view.Diff, w.o
 	w.short = w.view.isShort() && !o.All
-	if w.sharedCause = w.view.sharedCause(); w.sharedCause != "" {
-		w.Headline(textui.Bold, "Cause:", w.sharedCause)
+	cause, isShared := w.view.cause()
+	if isShared {
+		w.sharedCause = cause
+	}
+	if cause != "" {
+		w.Headline(textui.Bold, "Cause:", cause)
 	}
 	if d.Base.Mesh.Partial != "" || d.Head.Mesh.Partial != "" {
 		w.Headline(textui.Warning, "PARTIAL:", "only one namespace was read. Resources in other namespaces are missing.")
 	}
 	w.alerts()
 	next := w.view.nextStep()
-	explanation, action := "", next.text
-	if d.Result == result.GateIncomplete {
-		explanation, action = splitExplanation(next.text)
+	if next.why != "" {
+		w.Headline(textui.Bold, "Why:", next.why)
 	}
-	if explanation != "" {
-		w.Headline(textui.Bold, "Why:", explanation)
-	}
-	if action != "" {
+	if action := joinSentences(next.text, next.exitCodeHint); action != "" {
 		w.Headline(textui.Bold, "Next:", action)
 		w.Indent().Indent().Code(next.remedy)
 	}
@@ -79,7 +79,7 @@ func (w *diffWriter) details(suggested map[string]bool) {
 	if failsOnlyOnMemory(d) {
 		w.memory()
 	}
-	w.unread()
+	w.reasonLists()
 	w.unknown()
 	w.requests(w.view.sections())
 	w.editsToReview()

@@ -46,15 +46,3 @@ func assumedCount(s result.DiffSummary) string {
 	}
 	return withCommas(s.AssumedChanged) + " of " + sidecars + " " + verb(s.AssumedChanged, "changes", "change")
 }
-
-// lacksOnlyWorkloads reports whether a condition on configuration matches only for assumed sidecars. That cannot be accepted.
-func (v *diffView) lacksOnlyWorkloads() bool {
-	isAcceptable := func(g result.Gap) bool { return g.Blocking() && g.Code != undecidedCode }
-	return v.Summary.AssumedChanged > 0 && !slices.ContainsFunc(v.Gaps, isAcceptable) && !result.LeftOut(v.Diagnostics) &&
-		len(v.unknown())+v.hostsOf(hasFate(result.CallUnjudged)) == 0
-}
-
-// failsOnlyIfAssumed reports whether the requests of assumed workloads are the most severe result.
-func (v *diffView) failsOnlyIfAssumed() bool {
-	return !v.endangersRequests() && slices.ContainsFunc(v.Gaps, func(g result.Gap) bool { return g.Code == unseen.RequestsCode })
-}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/reason"
 	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
@@ -57,6 +58,7 @@ func (b *block) exceeds(n int) bool {
 // diffView looks things up in a Diff.
 type diffView struct {
 	*result.Diff
+	reasons   reason.List
 	inputs    map[string]*result.Input
 	groups    map[string]*result.DiffGroup
 	audiences map[string]*result.Audience
@@ -72,6 +74,7 @@ func viewOf(d *result.Diff) *diffView {
 	v := &diffView{
 		Diff: d, inputs: map[string]*result.Input{}, groups: map[string]*result.DiffGroup{}, audiences: map[string]*result.Audience{}, decides: map[string]bool{}, told: map[string]bool{},
 	}
+	v.reasons = reason.Recorded(d)
 	v.clients = d.ClientsByGroup()
 	v.indexAccess()
 	for _, list := range [][]result.OneSided{d.Gone, d.New} {

@@ -67,7 +67,7 @@ func withSameResults(list []environment) [][]environment {
 	return groupBy(list, func(e environment) string {
 		m := &markdown{left: math.MaxInt}
 		m.results(withoutPodCounts(e.Diff))
-		return string(e.Result) + verdictOf(m.view).label + m.text.String()
+		return string(e.Result) + verdictOf(m.view).label + m.view.headlineLocation() + m.text.String()
 	})
 }
 

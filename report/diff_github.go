@@ -80,6 +80,7 @@ const (
 var findingLevels = map[result.ChangeKind]string{
 	unreadInput: "error", reviewWarning: "warning", nothing: "warning", unknownEffect: "warning", bareWorkload: "warning",
 	callKind(result.CallFails): "error", callKind(result.CallUnjudged): "warning", callKind(result.CallUnreachable): "warning",
+	notAnalyzed: "warning",
 }
 
 func annotationPlace(s result.Source) string {
@@ -148,10 +149,8 @@ func (p Places) of(s result.Source, gone bool) result.Source {
 // kind of change and in the order of the report; a workload that runs on without a proxy
 // comes before what others lose.
 func diffFindings(d *result.Diff, places Places) []diffFinding {
-	f := &findings{view: viewOf(d), places: places, index: map[findingKey]int{}, list: unreadFindings(d, places)}
-	if foundNoProxies(d) {
-		f.list = append(f.list, diffFinding{kind: nothing, title: "mesh-audit", lines: []string{"NOTHING COMPARED: " + nothingCompared}})
-	}
+	f := &findings{view: viewOf(d), places: places, index: map[findingKey]int{}}
+	f.reasons()
 	f.warnings()
 	f.unknown()
 	f.calls()

@@ -28,9 +28,13 @@ func DiffMarkdown(out io.Writer, d *result.Diff) error {
 	environments := detailed(environmentsOf(d))
 	names := listText(mapped(environments, func(e environment) string { return e.Environment }), namedClients)
 	m.add(strings.TrimSuffix("### mesh-audit: "+plain(names), ": ") + "\n")
-	for _, same := range groupBy(environmentsOf(d), func(e environment) string { return Verdict(e.Diff) }) {
+	verdictAndCause := func(e environment) string { return Verdict(e.Diff) + viewOf(e.Diff).headlineLocation() }
+	for _, same := range groupBy(environmentsOf(d), verdictAndCause) {
 		m.open(same[0].Diff)
 		m.add("\n**" + plainSentences(prefixOf(same)+Verdict(same[0].Diff)+notCheckedText(same[0].Diff)) + "**\n")
+		if location := m.view.headlineLocation(); location != "" {
+			m.add("\n**Cause:** " + plain(location) + "\n")
+		}
 		m.action()
 	}
 	groups := withSameResults(environments)
@@ -76,9 +80,7 @@ func (m *markdown) results(d *result.Diff) {
 	if !m.view.endangersRequests() { // otherwise, the requests come first
 		m.growth()
 	}
-	if !m.view.hasOnlyHeadlineReason() {
-		m.unread(d.Diagnostics, d.Gaps)
-	}
+	m.reasonLists()
 	m.unknown()
 	m.requests()
 	if m.view.endangersRequests() {

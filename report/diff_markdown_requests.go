@@ -12,15 +12,15 @@ import (
 // action writes the next step, unless the comment already has it.
 func (m *markdown) action() {
 	next := m.view.nextStep()
-	isOnlyDifference := len(m.view.Gates) == 0 && m.view.Result != result.GateIncomplete // a comment has no exit code to explain
-	if next.text == "" || isOnlyDifference || !m.isFirst(next.text+next.remedy) {
+	text := joinSentences(next.why, next.text)
+	if text == "" || !m.isFirst(text+next.remedy) {
 		return
 	}
-	m.add("\n**Next:** " + plainSentences(next.text) + "\n")
+	m.add("\n**Next:** " + plainSentences(text) + "\n")
 	if next.remedy != "" {
 		m.add("\n" + commandBlock(next.remedy))
 	}
-	for sentence := range strings.SplitSeq(next.text, ". ") {
+	for sentence := range strings.SplitSeq(text, ". ") {
 		m.isFirst(strings.TrimSuffix(sentence, ".")) // so that the details do not repeat it
 	}
 }

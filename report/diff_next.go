@@ -7,85 +7,195 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/reason"
 )
 
 // nextStep is what to do about a verdict.
 type nextStep struct {
-	text    string
-	remedy  string // a command that the text introduces; may be empty
-	accept  string // introduces the command
-	command string // accepts the change instead; may be empty
+	why          string // explains the text; may be empty
+	text         string
+	exitCodeHint string // follows the text in a terminal; may be empty
+	remedy       string // a command that the text introduces; may be empty
+	accept       string // introduces the command
+	command      string // accepts the change instead; may be empty
 }
 
-// nextStep returns the zero value if there is nothing to do.
+func joinSentences(sentences ...string) string {
+	return strings.Join(slices.DeleteFunc(sentences, func(s string) bool { return s == "" }), " ")
+}
+
+// nextStep returns the step for the first reason. If that reason decides nothing, the step for the first deciding one follows.
+// It returns the zero value if there is nothing to do.
 func (v *diffView) nextStep() nextStep {
-	failed := func(conditions ...string) bool {
-		return slices.ContainsFunc(v.Gates, func(g result.Gate) bool {
-			return g.Result == result.GateFailed && slices.ContainsFunc(conditions, func(c string) bool { return strings.HasPrefix(g.Condition, c) })
-		})
-	}
-	orAccept := func(fix, accept string) nextStep {
-		if v.AcceptCommand == "" {
-			return nextStep{text: fix}
-		}
-		return nextStep{text: fix, accept: accept + ", run this command and commit the file that it writes:", command: v.AcceptCommand}
-	}
-	switch {
-	case v.Result == result.GateIncomplete && (foundNoProxies(v.Diff) || len(unreadOf(nil, failedDownloads(v.Gaps))) > 0):
-		return nextStep{text: v.incompleteAction()} // these cannot be accepted
-	case v.Result == result.GateIncomplete && v.lacksOnlyWorkloads():
-		return nextStep{text: v.incompleteAction()}
-	case v.Result == result.GateIncomplete:
-		return orAccept(v.incompleteAction(), "If you have checked that the change is safe")
-	case v.Result != result.GateFailed:
+	if v.Result == "" { // a report from the Go library was not checked
 		return nextStep{text: v.unreachableFix()}
-	case len(v.Gates) == 0 && v.hostsOf(hasFate(result.CallFails)) > 0:
-		return nextStep{text: v.fix() + " If the change is intended, add --fail-on lost to see how to accept it."}
-	case len(v.Gates) == 0:
-		return nextStep{text: "Exit code 1 means that something differs. To fail only on broken requests, add --fail-on lost."}
-	case failed("lost") && v.Summary.Rejected > 0:
-		return nextStep{text: "Correct the field that Envoy rejects. After a rejection, a restarted proxy may never become ready."}
-	case failed("lost") && v.hostsOf(v.isNarrowedByPolicyEdit) > 0:
+	}
+	first := v.firstReason()
+	step := v.stepFor(first)
+	if !first.Decides {
+		following := nextStep{text: v.unreachableFix()}
+		if deciding := v.reasonsWith(isDeciding); len(deciding) > 0 {
+			following = v.stepFor(deciding[0])
+		}
+		if !strings.Contains(step.text, following.text) { // one step can serve both reasons
+			step.text = joinSentences(step.text, following.text)
+		}
+		step.exitCodeHint = following.exitCodeHint
+	}
+	if v.AcceptCommand != "" && v.acceptingHelps() {
+		premise := "If the change is intended"
+		if v.Result == result.GateIncomplete {
+			premise = "If you have checked that the change is safe"
+		}
+		step.accept = cmp.Or(step.accept, premise) + ", run this command and commit the file that it writes:"
+		step.command = v.AcceptCommand
+	}
+	return step
+}
+
+// acceptingHelps reports whether --accept removes a reason for the result. In a failed check, that must be a condition,
+// because an accepted failure is still a difference. Without proxies, nothing was compared that a user could review.
+func (v *diffView) acceptingHelps() bool {
+	return v.firstReason().Kind != result.ReasonNoProxies && slices.ContainsFunc(v.reasons, func(r result.DiffReason) bool {
+		return r.Decides && r.Acceptable && (v.Result == result.GateIncomplete || r.Kind == result.ReasonCondition)
+	})
+}
+
+func (v *diffView) stepFor(r result.DiffReason) nextStep {
+	const supplyMesh = "Specify manifests, a snapshot or a cluster that contain the mesh's workloads."
+	switch r.Kind {
+	case result.ReasonFailure:
+		return v.failureStep()
+	case result.ReasonCondition:
+		return v.conditionStep(r.Condition)
+	case result.ReasonUnread, result.ReasonGap, result.ReasonNeedsWorkloads:
+		if r.Condition != "" {
+			return v.messageStep(r, "Compare all proxies of two snapshots or sets of manifests, or remove this condition from --fail-on.")
+		}
+		return v.messageStep(r, v.testStep())
+	case result.ReasonNoProxies:
+		if messages := v.reasonsWith(hasMessage); len(messages) > 0 { // the workloads can be in the input that was not analyzed
+			return v.messageStep(messages[0], supplyMesh)
+		}
+		return nextStep{text: supplyMesh}
+	case result.ReasonUnknownEffect:
+		return nextStep{text: testInCluster(v.unknown())}
+	case result.ReasonUnknownOutcome:
+		if r.Code == reason.NotTracedCode {
+			return nextStep{text: supplyMesh}
+		}
+		return nextStep{text: v.testStep()}
+	case result.ReasonDifference:
+		return nextStep{exitCodeHint: "Exit code 1 means that something differs. To fail only on broken requests, add --fail-on lost."}
+	}
+	return nextStep{}
+}
+
+// testStep names the requests to test or, if no request has an unknown outcome, the resources.
+func (v *diffView) testStep() string {
+	if hosts := v.byHost(hasFate(result.CallUnjudged)); len(hosts) > 0 {
+		return "Test the requests to " + hostsText(hosts, shortHost) + ". Predicted outcome: " + hosts[0][0].After.Text + "."
+	}
+	return testInCluster(v.unknown())
+}
+
+func testInCluster(inputs []*result.Input) string {
+	edited := mapped(inputs, func(in *result.Input) string { return refText(in.Ref()) })
+	return "Test " + cmp.Or(listText(edited, namedClients), "the change") + " in a cluster, because mesh-audit cannot predict the effect."
+}
+
+// messageStep returns the advice in a reason's message. Unread input has default advice, and other reasons get the fallback.
+func (v *diffView) messageStep(r result.DiffReason, fallback string) nextStep {
+	g := v.messagesFrom(r)[0]
+	switch _, advice := splitAdvice(g); {
+	case advice != "":
+		explanation, action := splitExplanation(advice)
+		return nextStep{why: explanation, text: action}
+	case g.Kind != result.Unread:
+		return nextStep{text: fallback}
+	case reason.IsDocument(g.Code):
+		return nextStep{text: documentAction(&result.Diagnostic{Side: g.Side, Template: g.Code == reason.TemplateDocumentCode})}
+	}
+	return nextStep{text: unreadAction(g.Side)}
+}
+
+func (v *diffView) failureStep() nextStep {
+	const correctRejected = "Correct the field that Envoy rejects. After a rejection, a restarted proxy may never become ready."
+	switch {
+	case v.hostsOf(hasFate(result.CallFails)) == 0:
+		return nextStep{text: correctRejected}
+	case v.Summary.Rejected > 0:
+		return nextStep{text: joinSentences(v.fix(), correctRejected)}
+	case slices.Contains(v.matchedConditions(), "lost"):
+		return v.lostStep()
+	case v.reasons.Has(result.ReasonDifference):
+		return nextStep{text: v.fix(), exitCodeHint: "If the change is intended, add --fail-on lost to see how to accept it."}
+	}
+	return nextStep{text: v.fix()}
+}
+
+func (v *diffView) conditionStep(condition string) nextStep {
+	revert := func(matches func(*result.CallChange) bool) nextStep {
+		return nextStep{text: "Correct or revert " + v.causesText(slices.Concat(v.byHost(matches)...)) + "."}
+	}
+	switch name, _, _ := strings.Cut(condition, ">"); name {
+	case "lost":
+		return v.lostStep()
+	case unreachableCondition:
+		return nextStep{text: v.unreachableFix()}
+	case "rerouted":
+		return revert((*result.CallChange).Rerouted)
+	case "admitted":
+		return revert((*result.CallChange).Admitted)
+	case "finding":
+		return nextStep{text: "Fix the new lint findings, or suppress them with the annotation " + result.IgnoreAnnotation + "."}
+	case "unsafe-order":
+		return nextStep{text: "Split the change into steps that can be applied one after the other."}
+	case "memory":
+		return nextStep{text: "Reduce the growth with discoverySelectors, or raise the limit. " +
+			"For Envoy, a Sidecar, exportTo or fewer workers also help."}
+	case "bytes", "istiod":
+		if v.LargeGrowth != nil && len(v.LargeGrowth.Remedies) > 0 {
+			return nextStep{text: v.LargeGrowth.Remedies[0].Title + ", as described below, or raise the limit."}
+		}
+		return nextStep{text: "Reduce the growth with a Sidecar or exportTo, or raise the limit."}
+	}
+	return nextStep{text: "Review the changes in this report."}
+}
+
+// lostStep is the step for --fail-on lost. Traffic data can show that the lost requests are unused.
+func (v *diffView) lostStep() nextStep {
+	lacksOnlyData := v.hostsOf(isKnownLoss) == 0 && v.missingDataAdvice() != ""
+	switch {
+	case v.hostsOf(v.isNarrowedByPolicyEdit) > 0:
 		text := "Show that clients send only the requests that stay allowed: " +
 			"pass access logs, or a CSV file with methods and paths, to --traffic."
 		if v.hostsOf(func(c *result.CallChange) bool { return v.isNarrowed(c) && c.From.Kind == result.Pod }) > 0 {
 			text += " For clients without a proxy, use \"unknown\" as the namespace and workload."
 		}
 		if v.hostsOf(hasFate(result.CallFails)) > v.hostsOf(v.isNarrowedByPolicyEdit) { // traffic data cannot excuse the others
-			return orAccept(v.fix()+" "+text, "To accept the change instead")
+			return nextStep{text: v.fix() + " " + text, accept: "To accept the change instead"}
 		}
-		return orAccept(text+" Otherwise, correct or revert the policy.", "To accept the change instead")
-	case failed("lost") && v.hostsOf(isKnownLoss) == 0 && v.missingDataAdvice() != "" && v.RefreshCommand != "":
-		step := orAccept("The saved traffic data has expired, so it cannot show that these requests are unused. "+
-			"Refresh it from the environment's cluster, and commit the file with this change:",
-			"If you cannot access the cluster, and know that no client sends them")
-		step.remedy = v.RefreshCommand
-		return step
-	case failed("lost") && v.hostsOf(isKnownLoss) == 0 && v.missingDataAdvice() != "":
-		return orAccept("The traffic data cannot show whether any client sends these requests. "+v.missingDataAdvice(),
-			"If you know that no client sends them")
-	case failed("lost") && v.RefreshCommand != "" && v.dataCanExcuse(slices.Concat(v.byHost(effect.IsLost)...)):
-		step := orAccept(v.fix()+" To save the traffic data, run this command on the environment's cluster, and commit the file:",
-			"If the change is intended")
-		step.remedy = v.RefreshCommand
-		return step
-	case failed(unreachableCondition) && v.hostsOf(hasFate(result.CallFails)) == 0:
-		return orAccept(v.unreachableFix(), "If the change is intended")
-	case failed("lost", unreachableCondition, "rerouted", "admitted"):
-		return orAccept(v.fix(), "If the change is intended")
-	case failed("finding"):
-		return nextStep{text: "Fix the new lint findings, or suppress them with the annotation " + result.IgnoreAnnotation + "."}
-	case failed("unsafe-order"):
-		return nextStep{text: "Split the change into steps that can be applied one after the other."}
-	case failed("memory"):
-		return nextStep{text: "Reduce the growth with discoverySelectors, or raise the limit. " +
-			"For Envoy, a Sidecar, exportTo or fewer workers also help."}
-	case failed("bytes", "istiod") && v.LargeGrowth != nil && len(v.LargeGrowth.Remedies) > 0:
-		return nextStep{text: v.LargeGrowth.Remedies[0].Title + ", as described below, or raise the limit."}
-	case failed("bytes", "istiod"):
-		return nextStep{text: "Reduce the growth with a Sidecar or exportTo, or raise the limit."}
+		return nextStep{text: text + " Otherwise, correct or revert the policy.", accept: "To accept the change instead"}
+	case lacksOnlyData && v.RefreshCommand != "":
+		return nextStep{
+			text: "The saved traffic data has expired, so it cannot show that these requests are unused. " +
+				"Refresh it from the environment's cluster, and commit the file with this change:",
+			remedy: v.RefreshCommand,
+			accept: "If you cannot access the cluster, and know that no client sends them",
+		}
+	case lacksOnlyData:
+		return nextStep{
+			text:   "The traffic data cannot show whether any client sends these requests. " + v.missingDataAdvice(),
+			accept: "If you know that no client sends them",
+		}
+	case v.RefreshCommand != "" && v.dataCanExcuse(slices.Concat(v.byHost(effect.IsLost)...)):
+		return nextStep{
+			text:   v.fix() + " To save the traffic data, run this command on the environment's cluster, and commit the file:",
+			remedy: v.RefreshCommand,
+		}
 	}
-	return nextStep{text: "Review the changes in this report."}
+	return nextStep{text: v.fix()}
 }
 
 // fix says how to undo the new failures, and how to complete the change instead.

@@ -8,33 +8,65 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
+	"github.com/mesh-audit/mesh-audit/internal/shared/reason"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
-// undecidedCode marks a gap that only repeats why a condition cannot be evaluated. Codes are part of the report format.
-const undecidedCode result.GapCode = "undecided-condition"
-
-// reasons lists why the analysis is incomplete. It omits the gaps that only repeat an unknown effect or outcome.
-func (v *diffView) reasons() []unreadThing {
-	isStated := len(v.unknown())+v.hostsOf(hasFate(result.CallUnjudged)) > 0 || v.NotJudged != "" || foundNoProxies(v.Diff)
-	gaps := slices.DeleteFunc(slices.Clone(v.Gaps), func(g result.Gap) bool { return isStated && g.Code == undecidedCode })
-	reasons := unreadOf(v.Diagnostics, livecluster.MergeForbidden(gaps))
-	// A failed download comes first, because it causes other gaps.
-	downloads := unreadOf(nil, failedDownloads(gaps))
-	isDownload := func(u unreadThing) bool { return slices.Contains(downloads, u) }
-	if i := slices.IndexFunc(reasons, isDownload); i > 0 {
-		reasons[0], reasons[i] = reasons[i], reasons[0]
-	}
-	return reasons
+func (v *diffView) reasonsWith(matches func(result.DiffReason) bool) []result.DiffReason {
+	return slices.DeleteFunc(slices.Clone(v.reasons), func(r result.DiffReason) bool { return !matches(r) })
 }
 
-// hasOnlyHeadlineReason reports whether the headline and the next step say all that a list of the reasons would.
-func (v *diffView) hasOnlyHeadlineReason() bool {
-	return v.Result == result.GateIncomplete && len(v.reasons()) == 1 && len(unreadOf(v.Diagnostics, v.Gaps)) == 1
+func isDeciding(r result.DiffReason) bool { return r.Decides }
+
+// firstReason returns the zero value if there are no reasons.
+func (v *diffView) firstReason() result.DiffReason { return cmp.Or(v.reasons...) }
+
+// headlineReason is the reason that the headline states first. An incomplete check starts with the reason that makes it so.
+func (v *diffView) headlineReason() result.DiffReason {
+	if v.Result == result.GateIncomplete {
+		return cmp.Or(v.reasonsWith(isDeciding)...)
+	}
+	return v.firstReason()
+}
+
+// hasMessage reports whether a reason's own text gives the problem and the advice. The report words the other kinds itself.
+func hasMessage(r result.DiffReason) bool {
+	return r.Kind == result.ReasonUnread || r.Kind == result.ReasonGap || r.Kind == result.ReasonNeedsWorkloads
+}
+
+// asGap converts an unknown to the form in which all commands print limitations.
+func asGap(r result.DiffReason) result.Gap {
+	g := result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll, Object: r.Object, Side: r.Side, Code: r.Code, Text: r.Text}
+	if r.Kind == result.ReasonUnread {
+		g.Kind = result.Unread
+	}
+	if r.Condition != "" {
+		g.Text = reason.Undecided(r.Condition, r.Text)
+	}
+	if !r.Decides || !r.Acceptable {
+		g.Text = acceptAdvice.ReplaceAllString(g.Text, "")
+	}
+	return withoutUneditedService(g)
+}
+
+// acceptAdvice matches the clause or sentence with which a message offers --accept. The message cannot know whether that helps.
+var acceptAdvice = regexp.MustCompile(`(,? and( then)?| or, if [^,.]*,|\. If [^,.]*,) (use|accept (it|the change) with) --accept REASON`)
+
+// messagesFrom returns the message of a reason, followed by the others that the headline counts with it.
+func (v *diffView) messagesFrom(first result.DiffReason) []result.Gap {
+	gaps := mapped(v.reasonsWith(func(r result.DiffReason) bool { return hasMessage(r) && r.Decides == first.Decides }), asGap)
+	if first.Code == livecluster.Forbidden {
+		return livecluster.MergeForbidden(gaps)
+	}
+	return append(gaps[:1], livecluster.MergeForbidden(gaps[1:])...)
 }
 
 // splitAdvice separates the first sentence of a message, which states the problem, from the advice that follows it.
-func splitAdvice(message string) (problem, advice string) {
-	problem, advice, _ = strings.Cut(message, ". ")
+func splitAdvice(g result.Gap) (problem, advice string) {
+	if reason.IsDocument(g.Code) {
+		return g.Text, ""
+	}
+	problem, advice, _ = strings.Cut(g.Text, ". ")
 	if advice != "" {
 		advice = endSentence(advice)
 	}
@@ -42,7 +74,7 @@ func splitAdvice(message string) (problem, advice string) {
 }
 
 // statement matches a sentence that starts with its subject, which an instruction does not.
-var statement = regexp.MustCompile(`^(mesh-audit|The|This|That|These|Its?|They|An?|Reason) .*?\. `)
+var statement = regexp.MustCompile(`^(mesh-audit|The|This|That|These|Its?|They|An?|Reason|Unless|Ambient|Connections) .*?\. `)
 
 // splitExplanation separates the sentences with which some advice explains itself from the instruction that follows them.
 func splitExplanation(advice string) (explanation, action string) {
@@ -51,21 +83,6 @@ func splitExplanation(advice string) (explanation, action string) {
 		action = action[len(statement.FindString(action)):]
 	}
 	return strings.TrimSpace(strings.TrimSuffix(advice, action)), action
-}
-
-func summaryOf(source result.Source, side string, object result.Ref, problem string) string {
-	text := ends(strings.TrimSuffix(problem, "."))
-	if object.Kind != "File" && object.Name != "" {
-		object.Kind, _, _ = strings.Cut(object.Kind, ".")
-		text = refName(object) + ": " + text
-	}
-	if side == "base" {
-		text = onSide(side) + text
-	}
-	if source.File == "" {
-		return text
-	}
-	return source.String() + ": " + text
 }
 
 // documentAction is the next step for a document that could not be used.
@@ -87,35 +104,108 @@ func unreadAction(side string) string {
 	return "Correct this error, and run the check again."
 }
 
-// reasonText is the headline's statement about a list of reasons. Beside a failure, it names only their locations.
-func (v *diffView) reasonText(reasons []unreadThing, isFirst bool) string {
-	problem := cmp.Or(reasons[0].summary, incompleteText)
-	switch {
-	case v.Result == result.GateFailed && reasons[0].source.File != "" && !v.failsOnlyIfAssumed():
-		problem = "the analysis of " + reasons[0].source.File + " is incomplete"
-	case !isFirst && reasons[0].source.File != "": // a file name cannot be capitalized
-		problem = "in " + problem
+// reasonStatements returns the headline's statements about the failures and unknowns, in the order of the reasons.
+func (v *diffView) reasonStatements(open *result.Diff) (s statements) {
+	lead := v.headlineReason()
+	others := v.reasonsWith(func(r result.DiffReason) bool { return r != lead })
+	hasStatedMessage := false
+	for _, r := range append([]result.DiffReason{lead}, others...) {
+		switch r.Kind {
+		case result.ReasonFailure:
+			s = append(s, v.failures(open)...)
+		case result.ReasonUnread, result.ReasonGap, result.ReasonNeedsWorkloads:
+			if !hasStatedMessage {
+				s = append(s, v.messageStatements(open, r)...)
+			}
+			hasStatedMessage = true
+		case result.ReasonNoProxies:
+			s.state(nothingCompared)
+		case result.ReasonUnknownEffect:
+			s.state("the effect of " + count(open.Summary.Unknown, "changed resource", "changed resources") + " is unknown")
+		case result.ReasonUnknownOutcome:
+			if r.Code == reason.NotTracedCode {
+				s.state("requests were not analyzed (" + r.Text + ")")
+			} else {
+				s.state("the outcome of " + v.requestsTo(hasFate(result.CallUnjudged)) + " is unknown")
+			}
+		case result.ReasonCondition, result.ReasonDifference: // see labelOf and proxyCounts
+		}
+		if r == lead {
+			s = append(s, v.unreachable()...)
+		}
 	}
-	switch {
-	case slices.ContainsFunc(reasons, func(u unreadThing) bool { return u.problem != reasons[0].problem }):
-		problem += " (" + count(len(reasons)-1, "more reason", "more reasons") + " below)"
-	case len(reasons) > 1:
-		problem += " (also in " + count(len(reasons)-1, "other place", "other places") + ")"
-	}
-	return problem
+	return s
 }
 
-// incompleteAction returns the step that would complete the analysis: the advice of the headline's reason, if it has any.
-func (v *diffView) incompleteAction() string {
-	if reasons := v.reasons(); len(reasons) > 0 && reasons[0].action != "" {
-		return reasons[0].action
+// ordinaryWord matches the first word of a message if it is capitalized only because it starts a sentence.
+var ordinaryWord = regexp.MustCompile(`^(The|This|These|An?|No|Nothing|One|Some|With|Requests|Authorization) `)
+
+// messageStatements states the first reason that has a message, and counts the others. Cause and the lists give the locations.
+func (v *diffView) messageStatements(open *result.Diff, first result.DiffReason) (s statements) {
+	if requests := v.requestsTo(hasFate(result.CallFails)); requests != "" && !hasProvenFailure(open) { // the effect of unread input
+		s.state(requests + " might fail")
 	}
-	if foundNoProxies(v.Diff) || v.NotJudged != "" {
-		return "Specify manifests, a snapshot or a cluster that contain the mesh's workloads."
+	messages := v.messagesFrom(first)
+	g := messages[0]
+	problem, _ := splitAdvice(g)
+	problem = cmp.Or(ends(strings.TrimSuffix(problem, ".")), incompleteText)
+	isLead := first == v.headlineReason()
+	followsLabel := isLead && len(s) == 0 && v.Result != result.GatePassed
+	isSecondary := !isLead && v.Result == result.GateFailed && g.Object.Source.File != ""
+	switch name := resourceName(g.Object); {
+	case g.Code == unseen.RequestsCode && !v.endangersRequests(): // the most severe result, which names its own subject
+	case isSecondary:
+		problem = cmp.Or(name, "a file") + " was not fully analyzed"
+	case reason.IsDocument(g.Code):
+		problem = cmp.Or(name, "a manifest") + " could not be read: " + problem
+	case !followsLabel && !g.Object.IsZero(): // a message can start with a field, which must not be capitalized
+		problem = "for " + cmp.Or(name, "one file") + ", " + ordinaryWord.ReplaceAllStringFunc(problem, strings.ToLower)
 	}
-	if hosts := v.byHost(hasFate(result.CallUnjudged)); len(hosts) > 0 {
-		return "Test the requests to " + hostsText(hosts, shortHost) + ". Predicted outcome: " + hosts[0][0].After.Text + "."
+	if g.Side == "base" {
+		problem += " (before the change)"
 	}
-	edited := mapped(v.unknown(), func(in *result.Input) string { return refText(in.Ref()) })
-	return "Test " + cmp.Or(listText(edited, namedClients), "the change") + " in a cluster, because mesh-audit cannot predict the effect."
+	switch {
+	case slices.ContainsFunc(messages, func(other result.Gap) bool { return other.Text != g.Text }):
+		problem += " (" + count(len(messages)-1, "more reason", "more reasons") + " below)"
+	case len(messages) > 1:
+		problem += " (also in " + count(len(messages)-1, "other place", "other places") + ")"
+	}
+	s.state(ordinaryWord.ReplaceAllStringFunc(problem, strings.ToLower))
+	return s
+}
+
+// resourceName is empty for a file, and for an object without a name.
+func resourceName(object result.Ref) string {
+	if object.Kind == "File" || object.Name == "" {
+		return ""
+	}
+	object.Kind, _, _ = strings.Cut(object.Kind, ".")
+	return refName(object)
+}
+
+// headlineLocation names the resource or file of the headline's reason. It is empty if that reason has neither.
+func (v *diffView) headlineLocation() string {
+	lead := v.headlineReason()
+	if !hasMessage(lead) {
+		return ""
+	}
+	object := v.messagesFrom(lead)[0].Object
+	if resourceName(object) == "" {
+		return cmp.Or(object.Source.String(), object.Name)
+	}
+	if object.Source.String() == object.Name { // a kustomization or helmfile is named by its path
+		return resourceName(object)
+	}
+	object.Kind, _, _ = strings.Cut(object.Kind, ".")
+	return refText(object)
+}
+
+// cause returns the line below the headline. isShared reports that it also explains every reported change.
+func (v *diffView) cause() (text string, isShared bool) {
+	location := v.headlineLocation()
+	in := v.sharedCause()
+	if in == nil || location != "" && in.Ref() != v.headlineReason().Object {
+		return location, false
+	}
+	return v.because([]*result.Input{in}, ""), true
 }

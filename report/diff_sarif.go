@@ -17,6 +17,7 @@ import (
 // sarifRules are the kinds of changes as SARIF rules.
 var sarifRules = map[result.ChangeKind]struct{ id, level, text string }{
 	unreadInput:                      {"mesh-diff/unread", "error", "The analysis is incomplete"},
+	notAnalyzed:                      {"mesh-diff/not-analyzed", "warning", "A limitation that does not affect the result"},
 	reviewWarning:                    {"mesh-diff/warning", "warning", "A change requires manual review"},
 	nothing:                          {"mesh-diff/nothing-compared", "warning", "The mesh has no proxies before or after the change"},
 	unknownEffect:                    {"mesh-diff/unknown", "warning", "The effect of a changed resource is unknown"},
@@ -52,7 +53,7 @@ func DiffSARIF(out io.Writer, d *result.Diff, version string, places Places) err
 	run := sarif.NewRunWithInformationURI("mesh-audit", project.URL())
 	run.Tool.Driver.WithVersion(version)
 	for _, kind := range slices.Concat([]result.ChangeKind{unreadInput, reviewWarning, nothing, unknownEffect, bareWorkload},
-		callKinds(), result.ChangeKinds, []result.ChangeKind{goneProxies, fewerProxies, newProxies, acceptedResult}) {
+		callKinds(), result.ChangeKinds, []result.ChangeKind{goneProxies, fewerProxies, newProxies, acceptedResult, notAnalyzed}) {
 		rule := sarifRules[kind]
 		run.AddRule(rule.id).WithDescription(rule.text)
 	}

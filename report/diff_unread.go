@@ -20,8 +20,6 @@ type unreadThing struct {
 	text     string        // with the side, without the place
 	accepted *result.Acceptance
 	problem  string // the end of text, which several inputs can share
-	// summary is the problem with its location, for the headline. action is the next step, or "" if the message has none.
-	summary, action string
 }
 
 // unreadOf lists what an answer is incomplete for, documents first.
@@ -40,8 +38,7 @@ func allUnread(diagnostics []result.Diagnostic, gaps []result.Gap) []unreadThing
 			if !object.IsZero() {
 				text = refText(object) + ": " + text
 			}
-			summary := summaryOf(x.Source, x.Side, object, x.Text)
-			out = append(out, unreadThing{x.Source, onSide(x.Side) + text, x.Accepted, x.Text, summary, documentAction(x)})
+			out = append(out, unreadThing{x.Source, onSide(x.Side) + text, x.Accepted, x.Text})
 		}
 	}
 	for _, g := range gaps {
@@ -55,11 +52,7 @@ func allUnread(diagnostics []result.Diagnostic, gaps []result.Gap) []unreadThing
 			g.Object.Source = result.Source{}
 			text = refText(g.Object) + ": " + text
 		}
-		problem, action := splitAdvice(g.Text)
-		if action == "" && g.Kind == result.Unread {
-			action = unreadAction(g.Side)
-		}
-		out = append(out, unreadThing{source, onSide(g.Side) + text, g.Accepted, g.Text, summaryOf(source, g.Side, g.Object, problem), action})
+		out = append(out, unreadThing{source, onSide(g.Side) + text, g.Accepted, g.Text})
 	}
 	return out
 }
@@ -95,26 +88,17 @@ func (u *unreadThing) line() string {
 
 const unreadHeading = "Why the analysis is incomplete"
 
-func (w *diffWriter) unread() {
-	if w.view.hasOnlyHeadlineReason() && !w.o.All && !w.view.reasons()[0].isShortened() {
-		return
-	}
-	printIncomplete(w.Printer, w.view.Diagnostics, w.view.Gaps, w.o.All)
-}
-
-// isShortened reports whether the summary omits the middle of a long problem.
-func (u *unreadThing) isShortened() bool {
-	problem, _ := splitAdvice(u.problem)
-	return ends(problem) != problem
-}
-
 // printIncomplete lists the diagnostics and gaps that keep a check from passing.
 func printIncomplete(p *textui.Printer, diagnostics []result.Diagnostic, gaps []result.Gap, all bool) {
+	printUnread(p, unreadHeading, diagnostics, gaps, all)
+}
+
+func printUnread(p *textui.Printer, heading string, diagnostics []result.Diagnostic, gaps []result.Gap, all bool) {
 	if !all {
 		gaps = livecluster.MergeForbidden(gaps)
 	}
 	if list := unreadOf(diagnostics, gaps); len(list) > 0 {
-		p = p.Section(unreadHeading)
+		p = p.Section(heading)
 		printFirst(p, list, all, diffLines, func(u unreadThing) { p.Text(u.line()) })
 	}
 }
@@ -126,7 +110,7 @@ func nonBlocking(gaps []result.Gap) []result.Gap {
 
 const incompleteText = "part of the input could not be read or analyzed"
 
-func (m *markdown) unread(diagnostics []result.Diagnostic, gaps []result.Gap) {
+func (m *markdown) unread(heading string, diagnostics []result.Diagnostic, gaps []result.Gap) {
 	list := unreadOf(diagnostics, gaps)
 	if len(list) == 0 {
 		return
@@ -140,16 +124,7 @@ func (m *markdown) unread(diagnostics []result.Diagnostic, gaps []result.Gap) {
 		}
 		entries = append(entries, entry)
 	}
-	m.show(unreadHeading, entries)
-}
-
-// unreadFindings are what could not be read, as findings.
-func unreadFindings(d *result.Diff, places Places) []diffFinding {
-	var out []diffFinding
-	for _, u := range unreadOf(d.Diagnostics, d.Gaps) {
-		out = append(out, diffFinding{kind: unreadInput, source: places.of(u.source, false), lines: []string{u.text}, title: unreadName})
-	}
-	return out
+	m.show(heading, entries)
 }
 
 // changeText is what became of an object.

@@ -8,17 +8,12 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/reason"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 const nothingCompared = "the mesh has no proxies before or after the change (no pod has an istio-proxy container, " +
 	"and no workload has sidecar injection enabled)"
-
-// foundNoProxies is false for an environment that is unchanged or could not be loaded, because nothing looked for its proxies.
-func foundNoProxies(d *result.Diff) bool {
-	isUnread := func(g result.Gap) bool { return g.Kind == result.Unread && g.Accepted == nil }
-	return !effect.HasProxies(d) && !slices.ContainsFunc(d.Gaps, isUnread)
-}
 
 // Verdict summarizes a diff in one line.
 func Verdict(d *result.Diff) string {
@@ -44,7 +39,7 @@ func (s statements) sentences() string {
 
 // text returns what follows the label.
 func (v *diffVerdict) text() string {
-	if !strings.HasSuffix(v.label, ":") {
+	if !strings.HasSuffix(v.label, ":") || len(v.statements) == 0 {
 		return v.sentences()
 	}
 	return strings.TrimSpace(endSentence(v.statements[0]) + " " + v.statements[1:].sentences())
@@ -63,19 +58,19 @@ func upperFirst(phrase string) string {
 }
 
 // effects are the statements about a change, by severity.
-type effects struct{ failures, unreachable, unknowns, accepted, warnings statements }
+type effects struct{ reasons, accepted, warnings statements }
 
 // verdictOf summarizes the results that are not accepted.
 func verdictOf(view *diffView) *diffVerdict {
 	d := view.Unaccepted()
-	e := effects{failures: view.failures(d), unreachable: view.unreachable(), unknowns: view.unknowns(d), warnings: view.warnings(d)}
+	e := effects{reasons: view.reasonStatements(d), warnings: view.warnings(d)}
 	if len(view.accepted()) > 0 {
 		e.accepted.state(view.acceptedText())
 	}
-	v := labelOf(d, e)
-	v.statements = slices.Concat(v.statements, e.failures, e.unreachable, e.unknowns, e.accepted, e.warnings)
+	v := labelOf(view, e)
+	v.statements = slices.Concat(v.statements, e.reasons, e.accepted, e.warnings)
 	switch {
-	case len(e.failures)+len(e.unreachable)+len(e.unknowns) > 0 || slices.Contains(matchedConditions(d), "lost"):
+	case len(e.reasons) > 0 || slices.Contains(view.matchedConditions(), "lost"):
 	case len(e.accepted) > 0:
 		v.state("no other failures")
 	case d.Summary.Changed+d.Summary.IdleChanged+d.Summary.AssumedChanged+d.Summary.ToAmbient+len(d.Calls) == 0:
@@ -103,36 +98,45 @@ func verdictOf(view *diffView) *diffVerdict {
 	return &v
 }
 
-// labelOf starts the headline. The result selects the label, and the effects only choose among the labels of that result.
+// labelOf starts the headline. The result and the kind of the first reason select the label.
 // A report from the Go library has no result.
-func labelOf(d *result.Diff, e effects) diffVerdict {
-	fails, unknown, matched := len(e.failures) > 0, len(e.unknowns) > 0, strings.Join(matchedConditions(d), ",")
-	startsWithWarning := len(e.warnings) > 0 && len(e.unreachable)+len(e.unknowns)+len(e.accepted) == 0
+func labelOf(v *diffView, e effects) diffVerdict {
+	first := v.firstReason()
+	hasReasons := len(v.reasons) > 0
 	switch {
-	case foundNoProxies(d) && !fails:
+	case first.Kind == result.ReasonNoProxies:
 		return diffVerdict{textui.Warning, "NOTHING COMPARED:", nil}
-	case d.Result == result.GateIncomplete, d.Result == "" && unknown && !fails:
+	case v.Result == result.GateIncomplete, v.Result == "" && hasReasons && reason.IsUnknown(first):
 		return diffVerdict{textui.Warning, textui.Incomplete, nil}
-	case d.Result == result.GatePassed && (fails || unknown):
+	case v.Result == result.GatePassed && hasReasons:
 		return diffVerdict{textui.Warning, "PASSED:", statements{"no --fail-on condition matches"}}
-	case fails:
+	case first.Kind == result.ReasonFailure:
 		return diffVerdict{textui.Error, "BREAKING:", nil}
-	case matched == unreachableCondition && len(e.unreachable) > 0, matched == "lost" && startsWithWarning:
-		return diffVerdict{textui.Error, "FAILED:", nil}
-	case failsOnlyOnMemory(d):
-		return diffVerdict{textui.Error, "FAILED:", statements{"proxy memory grows by more than --fail-on " + matched + " allows"}}
-	case sizeGate(d) != nil:
-		return diffVerdict{textui.Error, "FAILED:", statements{sizeGateText(d, sizeGate(d))}}
-	case matched == "finding" && len(d.Findings.New) > 0:
-		return diffVerdict{textui.Error, "FAILED:", statements{newFindingText(d.Findings.New)}}
-	case matched != "":
-		return diffVerdict{textui.Error, "FAILED:", statements{"the change matches --fail-on " + matched}}
-	case len(e.accepted) > 0 && !unknown && len(e.unreachable) == 0:
+	case first.Kind == result.ReasonCondition:
+		return diffVerdict{textui.Error, "FAILED:", v.conditionStatements(e)}
+	case len(e.accepted) > 0 && len(e.reasons) == 0:
 		return diffVerdict{textui.Success, "ACCEPTED:", nil}
-	case len(e.warnings)+len(e.unreachable) > 0 || unknown:
+	case len(e.warnings)+len(e.reasons) > 0:
 		return diffVerdict{textui.Warning, "WARNING:", nil}
 	}
 	return diffVerdict{}
+}
+
+// conditionStatements states the matching conditions, unless the first of the effects does.
+func (v *diffView) conditionStatements(e effects) statements {
+	matched := strings.Join(v.matchedConditions(), ",")
+	startsWithWarning := len(e.warnings) > 0 && len(e.reasons)+len(e.accepted) == 0
+	switch {
+	case matched == unreachableCondition && v.hostsOf(isUnreachable) > 0, matched == "lost" && startsWithWarning:
+		return nil
+	case failsOnlyOnMemory(v.Diff):
+		return statements{"proxy memory grows by more than --fail-on " + matched + " allows"}
+	case sizeGate(v.Diff) != nil:
+		return statements{sizeGateText(v.Diff, sizeGate(v.Diff))}
+	case matched == "finding" && len(v.Findings.New) > 0:
+		return statements{newFindingText(v.Findings.New)}
+	}
+	return statements{"the change matches --fail-on " + matched}
 }
 
 // newFindingText states the first finding, which is the most severe.
@@ -145,10 +149,10 @@ func newFindingText(findings []result.Finding) string {
 	return text
 }
 
-func matchedConditions(d *result.Diff) (matched []string) {
-	for _, g := range d.Gates {
-		if g.Result == result.GateFailed {
-			matched = append(matched, g.Condition)
+func (v *diffView) matchedConditions() (matched []string) {
+	for _, r := range v.reasons {
+		if r.Kind == result.ReasonCondition {
+			matched = append(matched, r.Condition)
 		}
 	}
 	return matched
@@ -197,32 +201,6 @@ func (v *diffView) failures(d *result.Diff) (s statements) {
 	}
 	if d.Proven().Summary.Rejected > 0 {
 		s.state("Envoy will reject the new configuration")
-	}
-	return s
-}
-
-func (v *diffView) unknowns(d *result.Diff) (s statements) {
-	if requests := v.requestsTo(hasFate(result.CallFails)); requests != "" && !hasProvenFailure(d) {
-		s.state(requests + " might fail")
-	}
-	if foundNoProxies(d) {
-		s.state(nothingCompared)
-	}
-	if reasons := v.reasons(); len(reasons) > 0 {
-		isFirst := len(s) == 0 && d.Result == result.GateIncomplete && v.hostsOf(hasFate(result.CallFails))+v.hostsOf(isUnreachable) == 0
-		s.state(v.reasonText(reasons, isFirst))
-	}
-	if n := d.Summary.Unknown; n > 0 {
-		s.state("the effect of " + count(n, "changed resource", "changed resources") + " is unknown")
-	}
-	if d.NotJudged != "" {
-		s.state("requests were not analyzed (" + d.NotJudged + ")")
-	}
-	if requests := v.requestsTo(hasFate(result.CallUnjudged)); requests != "" {
-		s.state("the outcome of " + requests + " is unknown")
-	}
-	if len(s) == 0 && d.Result == result.GateIncomplete { // --type hides the reason
-		s.state(incompleteText)
 	}
 	return s
 }
@@ -305,12 +283,12 @@ func proxyCounts(d *result.Diff) (counts statements) {
 	return counts
 }
 
-// sharedCause describes the one input that causes every reported change, or returns "" if there is no such input.
-func (v *diffView) sharedCause() string {
+// sharedCause returns the one input that causes every reported change, or nil if there is no such input.
+func (v *diffView) sharedCause() *result.Input {
 	var causes [][]string
 	for i := range v.Calls {
 		if v.Calls[i].Unconfirmed {
-			return ""
+			return nil
 		}
 		causes = append(causes, v.Calls[i].Causes)
 	}
@@ -318,13 +296,13 @@ func (v *diffView) sharedCause() string {
 		causes = append(causes, v.Changes[i].Inputs)
 	}
 	if len(causes) == 0 {
-		return ""
+		return nil
 	}
 	for _, proxies := range slices.Concat(v.Gone, v.New) {
 		causes = append(causes, proxies.Inputs)
 	}
-	if causes = slices.CompactFunc(causes, slices.Equal); len(causes) != 1 || len(causes[0]) != 1 || v.inputs[causes[0][0]] == nil {
-		return ""
+	if causes = slices.CompactFunc(causes, slices.Equal); len(causes) != 1 || len(causes[0]) != 1 {
+		return nil
 	}
-	return v.because([]*result.Input{v.inputs[causes[0][0]]}, "")
+	return v.inputs[causes[0][0]]
 }

@@ -93,11 +93,9 @@ func (e environment) page(input string) *htmlreport.Page {
 		Command: "diff", Subject: d.Base.Label + " → " + d.Head.Label, Input: input,
 		Verdict: htmlreport.Message{Style: style, Label: label, Text: text},
 		Stats:   view.stats(),
+		Next:    joinSentences(next.why, next.text, next.remedy),
 	}
-	if len(d.Gates) > 0 || next.command != "" {
-		page.Next = strings.TrimSpace(next.text + " " + next.remedy)
-	}
-	if cause := view.sharedCause(); cause != "" {
+	if cause, _ := view.cause(); cause != "" {
 		page.Alerts = append(page.Alerts, htmlreport.Message{Label: "Cause:", Text: cause})
 	}
 	if d.Base.Mesh.Partial != "" || d.Head.Mesh.Partial != "" {
@@ -106,9 +104,9 @@ func (e environment) page(input string) *htmlreport.Page {
 	for _, a := range alertsOf(d) {
 		page.Alerts = append(page.Alerts, htmlreport.Message{Style: a.style, Label: a.label, Text: a.text})
 	}
-	open := d.Unaccepted()
-	blocking, limitations := htmlreport.Limitations(open.Diagnostics, mapped(open.Gaps, withoutUneditedService))
-	page.Add(blocking, htmlreport.ChangeMap(view.changedLinks()))
+	reasons, limitations := view.reasonSections()
+	page.Add(reasons...)
+	page.Add(htmlreport.ChangeMap(view.changedLinks()))
 	for _, s := range view.sections() {
 		page.Add(view.htmlSection(s))
 	}

@@ -48,6 +48,8 @@ type Diff struct {
 	Warnings    []Warning    `json:"warnings,omitempty"`
 	Gates       []Gate       `json:"gates,omitempty"`  // the result of each --fail-on condition
 	Result      GateResult   `json:"result,omitempty"` // passed, failed or incomplete, for exit code 0, 1 or 3
+	// The reasons for the result, in order: proven failures, deciding reasons, other unknowns, and a mere difference.
+	Reasons []DiffReason `json:"reasons,omitempty"`
 	// AcceptCommand is the shell command that accepts the results. It is empty if they cannot be accepted.
 	AcceptCommand string `json:"-"`
 	// The command that refreshes the data of the traffic setting, if that data has expired or is missing.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
-	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/reason"
 	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
@@ -36,7 +36,7 @@ func (f *File) Cover(d *result.Diff, fails func(*result.CallChange) bool, paths 
 		}
 	}
 	for _, u := range unanalyzedOf(d, paths) {
-		if *u.accepted == nil && u.gap.Code != gate.UndecidedCode {
+		if *u.accepted == nil && u.gap.Code != reason.UndecidedCode {
 			added.Unanalyzed = append(added.Unanalyzed, u.entry())
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/reason"
 	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
@@ -47,7 +48,7 @@ func withoutAssumed(d *result.Diff) *result.Diff {
 func (c *Condition) assumedObstacle(d *result.Diff) string {
 	position := slices.IndexFunc(d.Gaps, func(gap result.Gap) bool { return gap.Code == unseen.PodListenersCode })
 	if position >= 0 && c.limitsGrowth() {
-		return subjectOf(&d.Gaps[position]) + d.Gaps[position].Text + " " + unseen.SupplyWorkloads
+		return reason.Subject(d.Gaps[position].Object) + d.Gaps[position].Text + " " + unseen.SupplyWorkloads
 	}
 	if d.Summary.AssumedSidecars == 0 {
 		return ""

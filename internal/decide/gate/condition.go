@@ -189,8 +189,6 @@ func ReportedHosts(d *result.Diff, conditions []Condition) int {
 	return len(Hosts(d, func(c *result.CallChange) bool { return c.Fate != result.CallUnjudged && blocks(c) }))
 }
 
-func differs(d *result.Diff) bool { return differences(d) != "" }
-
 func differences(d *result.Diff) string {
 	changed := 0
 	for i := range d.Calls {
@@ -207,11 +205,7 @@ func differences(d *result.Diff) string {
 		count(d.Summary.IdleAdded, "idle workload gains a proxy", "idle workloads gain a proxy"),
 		count(d.Summary.IdleRemoved, "idle workload loses its proxy", "idle workloads lose their proxies"),
 		count(changed, "request has a different outcome", "requests have a different outcome"),
-		unknownEffects(d))
-}
-
-func unknownEffects(d *result.Diff) string {
-	return count(d.Summary.Unknown, "changed resource has an unknown effect", "changed resources have an unknown effect")
+		count(d.Summary.Unknown, "changed resource has an unknown effect", "changed resources have an unknown effect"))
 }
 
 // count returns a number with its phrase, or nothing for zero.

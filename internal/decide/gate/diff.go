@@ -1,73 +1,88 @@
 package gate
 
 import (
-	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/reason"
 )
 
-// UndecidedCode marks a gap that only repeats why a condition cannot be evaluated.
-const UndecidedCode result.GapCode = "undecided-condition"
+// Decision is the result of a comparison, with its reasons in order.
+type Decision struct {
+	Result  result.GateResult
+	Gates   []result.Gate
+	Reasons []result.DiffReason
 
-// Diff evaluates the conditions and records their outcomes in the report. Call it once, after the
-// analysis and before printing. Without conditions, any difference fails.
+	undecided []result.Gap // for the conditions whose obstacle is not already a gap or a diagnostic
+}
+
+// Diff stores the result of Decide in the report. Call it after the last edit of the results, and before printing.
 func Diff(d *result.Diff, conditions []Condition) result.GateResult {
-	open := d.Unaccepted()
-	known := len(open.Gaps)
-	d.Result = decideDiff(open, conditions)
-	d.Gates, d.Warnings, d.Gaps = open.Gates, open.Warnings, append(d.Gaps, open.Gaps[known:]...)
+	decision := Decide(d, conditions)
+	d.Result = decision.Result
+	d.Gates = decision.Gates
+	d.Reasons = decision.Reasons
+	d.Gaps = append(d.Gaps, decision.undecided...)
+	if onlyBaseInvalid(d.Unaccepted().Diagnostics) {
+		d.Warnings = append(d.Warnings, result.Warning{Text: invalidBaseAdvice})
+	}
 	return d.Result
 }
 
-func decideDiff(d *result.Diff, conditions []Condition) result.GateResult {
-	unread := hasUnread(d.Diagnostics, d.Gaps)
-	if onlyBaseInvalid(d.Diagnostics) {
-		d.Warnings = append(d.Warnings, result.Warning{Text: invalidBaseAdvice})
-	}
+// Decide evaluates the conditions, and does not modify the report. Without conditions, any difference fails.
+func Decide(d *result.Diff, conditions []Condition) (decision Decision) {
+	reasons := reason.List(reason.Of(d))
+	open := d.Unaccepted()
 	if len(conditions) == 0 {
-		return decide(differs(d) && !unread, unread || d.NotJudged != "" || firstBlocking(d.Gaps, true) != nil)
+		reasons = reasons.WithoutConditions(differences(open))
 	}
-	proven := withoutAssumed(d.Proven())
-	var failed, incomplete bool
-	var newGaps []result.Gap
+	proven := withoutAssumed(open.Proven())
 	for _, c := range conditions {
-		outcome := result.Gate{Condition: c.text, Result: result.GateIncomplete}
-		match, obstacle, gap := c.match(proven), cmp.Or(c.assumedObstacle(d), c.obstacle(d)), firstBlocking(d.Gaps, c.subject == requests)
-		switch {
-		case match != "" && effect.HasProxies(d):
-			outcome.Result, outcome.Reason = result.GateFailed, match
-		case unread:
-			outcome.Reason = "part of the input could not be read"
-		case gap != nil:
-			outcome.Reason = subjectOf(gap) + gap.Text
-		case obstacle != "":
-			outcome.Reason = obstacle
-			if !slices.ContainsFunc(d.Gates, func(earlier result.Gate) bool { return earlier.Reason == obstacle }) {
-				newGaps = append(newGaps, result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll, Code: UndecidedCode, Text: Describe(outcome)})
-			}
-		default:
-			outcome.Result = result.GatePassed
+		if match := c.match(proven); match != "" && effect.HasProxies(open) {
+			reasons = reasons.WithMatch(open, c.text, match)
+			decision.Gates = append(decision.Gates, result.Gate{Condition: c.text, Result: result.GateFailed, Reason: match})
+			continue
 		}
-		failed, incomplete = failed || outcome.Result == result.GateFailed, incomplete || outcome.Result == result.GateIncomplete
-		d.Gates = append(d.Gates, outcome)
+		obstacles := reasons.MarkObstacles(c.text)
+		for _, missing := range c.missingInputs(open) {
+			reasons = reasons.WithMissingInput(missing)
+			obstacles = append(obstacles, missing)
+		}
+		decision.addUnmatched(c.text, obstacles)
 	}
-	d.Gaps = append(d.Gaps, newGaps...)
-	return decide(failed, incomplete)
+	decision.Result = reasons.Result()
+	decision.Reasons = reasons.Finish()
+	return decision
 }
 
-// subjectOf returns the prefix that names the resource or file of a gap, if it has one.
-func subjectOf(g *result.Gap) string {
-	switch kind, _, _ := strings.Cut(g.Object.Kind, "."); {
-	case g.Object.Name == "":
-		return ""
-	case kind == "File":
-		return g.Object.Name + ": "
-	default:
-		return kind + " " + strings.TrimPrefix(g.Object.Namespace+"/"+g.Object.Name, "/") + ": "
+// addUnmatched records the outcome of a condition that does not match. That outcome has room for only one obstacle.
+func (d *Decision) addUnmatched(condition string, obstacles reason.List) {
+	if len(obstacles) == 0 {
+		d.Gates = append(d.Gates, result.Gate{Condition: condition, Result: result.GatePassed})
+		return
 	}
+	outcome := result.Gate{Condition: condition, Result: result.GateIncomplete}
+	switch first := obstacles[0]; {
+	case obstacles.Has(result.ReasonUnread):
+		outcome.Reason = "part of the input could not be read"
+	case first.Kind == result.ReasonGap && first.Condition == "":
+		outcome.Reason = reason.Subject(first.Object) + first.Text
+	default:
+		outcome.Reason = slices.MinFunc(obstacles, func(a, b result.DiffReason) int {
+			return slices.Index(undecidedKinds, a.Kind) - slices.Index(undecidedKinds, b.Kind)
+		}).Text
+		if !slices.ContainsFunc(d.Gates, func(earlier result.Gate) bool { return earlier.Reason == outcome.Reason }) {
+			gap := result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll, Code: reason.UndecidedCode, Text: Describe(outcome)}
+			d.undecided = append(d.undecided, gap)
+		}
+	}
+	d.Gates = append(d.Gates, outcome)
+}
+
+// undecidedKinds is the order of preference for the text in the JSON fields "gates" and "gaps", on which scripts depend.
+var undecidedKinds = []result.ReasonKind{
+	result.ReasonNeedsWorkloads, result.ReasonNoProxies, result.ReasonUnknownEffect, result.ReasonGap, result.ReasonUnknownOutcome,
 }
 
 // A repair cannot pass: it might also remove a route that only the last valid revision shows.
@@ -82,48 +97,32 @@ func onlyBaseInvalid(diagnostics []result.Diagnostic) bool {
 // Describe explains, in one line, a condition that did not pass.
 func Describe(g result.Gate) string {
 	if g.Result == result.GateIncomplete {
-		return "--fail-on " + g.Condition + " cannot be evaluated: " + g.Reason
+		return reason.Undecided(g.Condition, g.Reason)
 	}
 	return "--fail-on " + g.Condition + ": " + g.Reason
 }
 
-// whyUnknown returns a sentence with the limitation behind the first changed resource whose effect is unknown, if there is one.
-func whyUnknown(d *result.Diff) string {
-	for i := range d.Inputs {
-		for j := 0; d.Inputs[i].Unknown && j < len(d.Gaps); j++ {
-			if g := &d.Gaps[j]; g.Kind == result.Unmodelled && !g.Beside && g.Side != "base" && g.Object == d.Inputs[i].Ref() {
-				return ". " + subjectOf(g) + g.Text
-			}
+// missingInputs lists what only this kind of condition needs, and the comparison lacks. Other checks do not report it.
+func (c *Condition) missingInputs(d *result.Diff) (missing []result.DiffReason) {
+	add := func(kind result.ReasonKind, text string) {
+		if text != "" {
+			missing = append(missing, result.DiffReason{Kind: kind, Condition: c.text, Text: text})
 		}
 	}
-	return ""
-}
-
-// obstacle returns a reason, other than a recorded gap, why the condition cannot be ruled out.
-func (c *Condition) obstacle(d *result.Diff) string {
+	add(result.ReasonNeedsWorkloads, c.assumedObstacle(d))
+	removesEveryProxy := effect.HasRealProxies(d) && !effect.KeepsProxy(&d.Summary) && d.Summary.Added+d.Summary.IdleAdded == 0
+	isFullyRead := !hasUnread(d.Diagnostics, d.Gaps) // an unread workload only looks removed
 	switch {
 	case d.Unchanged:
-		return ""
-	case !effect.HasProxies(d):
-		return "the mesh has no proxies before or after the change"
-	case d.Summary.Unknown > 0:
-		return unknownEffects(d) + whyUnknown(d)
 	case c.subject == findings:
-		return d.Findings.NotJudged
+		add(result.ReasonGap, d.Findings.NotJudged)
 	case c.subject == proxyMemory && d.Summary.Memory.Unknown:
-		return "a saved report has no memory estimates for some proxies. Save it again with this version of mesh-audit"
-	case c.subject != requests:
-		return ""
-	case effect.HasRealProxies(d) && !effect.KeepsProxy(&d.Summary) && d.Summary.Added+d.Summary.IdleAdded == 0:
-		return "the change removes every proxy, so there are no requests to compare. " +
-			"If the manifests moved, pass both the old and the new path with -f"
+		add(result.ReasonGap, "a saved report has no memory estimates for some proxies. Save it again with this version of mesh-audit")
+	case c.subject == requests && removesEveryProxy && isFullyRead:
+		add(result.ReasonGap, "the change removes every proxy, so there are no requests to compare. "+
+			"If the manifests moved, pass both the old and the new path with -f")
 	}
-	for i := range d.Calls {
-		if call := &d.Calls[i]; call.Fate == result.CallUnjudged {
-			return "the outcome of a request to " + call.Call.Host + " is unknown (" + call.After.Text + ")"
-		}
-	}
-	return d.NotJudged
+	return missing
 }
 
 // NeedsFindings reports whether a condition depends on lint findings.

@@ -150,7 +150,10 @@ func blank(environment string, gaps ...result.Gap) *result.Diff {
 // unreadReport returns the report of an environment that could not be loaded.
 func unreadReport(environment string, err error) *result.Diff {
 	d := blank(environment, result.Gap{Kind: result.Unread, Text: err.Error()})
-	d.Result = result.GateIncomplete
+	gate.Diff(d, nil)
+	for i := range d.Reasons {
+		d.Reasons[i].Acceptable = false // --accept needs the results of every environment
+	}
 	return d
 }
 

@@ -208,3 +208,22 @@ func TestValuesTrials(t *testing.T) {
 		}
 	}
 }
+
+func TestDroppedEnvironmentKeepsItsName(t *testing.T) {
+	t.Chdir(t.TempDir())
+	files{
+		settings.FileName: "{fail-on: lost, environments: {prod: {filename: [prod]}, staging: {filename: [staging]}}}",
+		"prod/shop.yaml":  shop, "staging/shop.yaml": shop,
+	}.commit(t)
+	files{settings.FileName: "{fail-on: lost, environments: {prod: {filename: [prod]}}}"}.write(t)
+	outcome, err := runPlan(t, againstHEAD(), PlanOptions{})
+	if got := summarize(outcome, err); got != "prod passed, staging incomplete" {
+		t.Fatal(got)
+	}
+	if got := outcome.Sources()[1].Environment; got != "staging" {
+		t.Errorf("the header names environment %q, want staging", got)
+	}
+	if got := outcome.Checks[1].Report.Reasons; len(got) != 1 || !got[0].Decides || got[0].Acceptable {
+		t.Errorf("got %+v, want one deciding reason that cannot be accepted", got)
+	}
+}

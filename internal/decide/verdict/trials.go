@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/reason"
 )
 
 // messages are formats for the subject of a trial and the reason that it does not pass.
@@ -65,7 +66,7 @@ func (o Options) trials(d *result.Diff) []render.Trial {
 func (o Options) runTrials(ctx context.Context, base, head *input.Mesh, d *result.Diff) error {
 	trials := o.trials(d)
 	values, resolves := find(trials, render.WithValues)
-	if outcome, _ := o.try(d, values.Resolves); outcome != result.GatePassed {
+	if o.try(d, values.Resolves).Result != result.GatePassed {
 		return nil
 	}
 	o.skipsLint = !gate.NeedsFindings(o.Conditions) && !edits.NoShortcuts
@@ -106,11 +107,12 @@ func (o Options) runTrial(ctx context.Context, t, values render.Trial, base, hea
 		return result.GateIncomplete, nil, err
 	}
 	awaitsValues := func(g result.Gap) bool { return t.Assumes != render.WithValues && values.Resolves(g) }
-	outcome, reason := o.try(d, awaitsValues)
+	decision := o.try(d, awaitsValues)
+	outcome := decision.Result
 	if outcome == result.GatePassed {
 		return outcome, nil, nil
 	}
-	gap := o.gapFor(t, reason)
+	gap := o.gapFor(t, describeTrial(decision))
 	gap.Digest = accept.TrialDigest(gap.Code, d)
 	if hosts := gate.ReportedHosts(d, o.Conditions); hosts > 0 && outcome == result.GateFailed {
 		gap.Facts = append(gap.Facts, strconv.Itoa(hosts))
@@ -125,14 +127,14 @@ func find(trials []render.Trial, a render.Assumption) (render.Trial, bool) {
 	return render.Trial{}, false
 }
 
-func (o Options) gapFor(t render.Trial, reason string) result.Gap {
+func (o Options) gapFor(t render.Trial, problem string) result.Gap {
 	file, subject := cmp.Or(t.Files...), cmp.Or(strings.Join(t.Files, " and "), o.Select.Namespace)
 	if t.Assumes == render.WithValues {
 		file = t.Files[len(t.Files)-1] // it takes precedence
 	} else if t.OmitsFiles() {
 		subject = strings.Join(t.Files, " or ")
 	}
-	gap := result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll, Text: fmt.Sprintf(messages[t.Assumes], subject, reason)}
+	gap := result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll, Text: fmt.Sprintf(messages[t.Assumes], subject, problem)}
 	gap.Code = gapCodes[t.Assumes]
 	gap.Facts = slices.Clone(t.Files)
 	if file != "" {
@@ -163,25 +165,28 @@ func (o Options) repeat(ctx context.Context, t render.Trial, base, head *input.M
 }
 
 // try evaluates the conditions without some gaps, and does not modify the report.
-func (o Options) try(d *result.Diff, ignored func(result.Gap) bool) (outcome result.GateResult, reason string) {
+func (o Options) try(d *result.Diff, ignored func(result.Gap) bool) gate.Decision {
 	tried := *d
-	tried.Gaps, tried.Warnings = slices.DeleteFunc(slices.Clone(d.Gaps), ignored), nil
-	outcome, reason = gate.Diff(&tried, o.Conditions), "their results differ"
-	if i := slices.IndexFunc(tried.Gates, func(g result.Gate) bool { return g.Result == outcome }); i >= 0 {
-		if reason = tried.Gates[i].Reason; outcome == result.GateIncomplete {
-			reason = "there is no verdict (" + strings.TrimSuffix(cmp.Or(firstUnread(tried.Unaccepted()), reason), ".") + ")"
-		}
-	}
-	return outcome, reason
+	tried.Gaps = slices.DeleteFunc(slices.Clone(d.Gaps), ignored)
+	return gate.Decide(&tried, o.Conditions)
 }
 
-// firstUnread describes an invalid input, because the report of a trial is not shown. It returns "" if there is none.
-func firstUnread(d *result.Diff) string {
-	if i := slices.IndexFunc(d.Gaps, func(g result.Gap) bool { return g.Kind == result.Unread }); i >= 0 {
-		return d.Gaps[i].Text
+// describeTrial says why a trial does not pass. It quotes the error of unread input, because the trial's report is not shown.
+func describeTrial(decision gate.Decision) string {
+	i := slices.IndexFunc(decision.Gates, func(g result.Gate) bool { return g.Result == decision.Result })
+	if i < 0 {
+		return "their results differ"
 	}
-	if i := slices.IndexFunc(d.Diagnostics, func(found result.Diagnostic) bool { return found.Blocking() }); i >= 0 {
-		return fmt.Sprintf("%s: %s", d.Diagnostics[i].Source, d.Diagnostics[i].Text)
+	if decision.Result == result.GateFailed {
+		return decision.Gates[i].Reason
 	}
-	return ""
+	var sourceError, documentError string
+	for _, r := range decision.Reasons {
+		if reason.IsDocument(r.Code) {
+			documentError = cmp.Or(documentError, r.Object.Source.String()+": "+r.Text)
+		} else if r.Kind == result.ReasonUnread {
+			sourceError = cmp.Or(sourceError, r.Text)
+		}
+	}
+	return "there is no verdict (" + strings.TrimSuffix(cmp.Or(sourceError, documentError, decision.Gates[i].Reason), ".") + ")"
 }

@@ -90,7 +90,8 @@ func (c *Check) addGaps(gaps []result.Gap) {
 	}
 	d.Gaps = append(d.Gaps, gaps...)
 	if d.Result == result.GatePassed {
-		d.Gates = nil
 		gate.Diff(d, c.conditions)
+	} else { // the gaps cannot change the result
+		d.Reasons = gate.Decide(d, c.conditions).Reasons
 	}
 }

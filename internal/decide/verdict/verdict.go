@@ -63,13 +63,13 @@ func Run(ctx context.Context, base, head *input.Mesh, o Options) (*result.Diff, 
 		d.Warnings = append(d.Warnings, unused...)
 	}
 	d.Warnings = append(d.Warnings, accept.MissingClients(d, o.Accepted, gate.Blocks(o.Conditions))...)
-	gate.Diff(d, o.Conditions)
 	if err := o.addRemedies(ctx, head, d); err != nil {
 		return nil, err
 	}
 	o.locateEdits(ctx, d)
-	nameGeneratorEdits(d, o.Sides.Rendering.GeneratorEdits)
 	result.RenameCluster("", cmp.Or(d.Head.Mesh.LocalCluster(), d.Base.Mesh.LocalCluster()), d)
+	gate.Diff(d, o.Conditions)
+	nameGeneratorEdits(d, o.Sides.Rendering.GeneratorEdits)
 	return d, nil
 }
 

@@ -115,8 +115,13 @@ var gapKinds = map[result.GapKind]string{result.Unread: "not read", result.Unmod
 
 // Limitations returns a section for what makes the analysis incomplete, and one for all other limitations.
 func Limitations(diagnostics []result.Diagnostic, gaps []result.Gap) (blocking, other Section) {
+	return TitledLimitations("Why the analysis is incomplete", diagnostics, gaps)
+}
+
+// TitledLimitations is like Limitations, with another title for the blocking section.
+func TitledLimitations(title string, diagnostics []result.Diagnostic, gaps []result.Gap) (blocking, other Section) {
 	tables := map[bool]*Table{
-		true:  NewTable("Why the analysis is incomplete", "Kind", "Resource", "Details"),
+		true:  NewTable(title, "Kind", "Resource", "Details"),
 		false: NewTable("Limitations and assumptions", "Kind", "Resource", "Details"),
 	}
 	add := func(blocks bool, kind, side string, r result.Ref, source result.Source, text string) {
