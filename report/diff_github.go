@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -18,6 +19,9 @@ const annotationsShown = 10
 // would not show are counted in a last notice.
 func DiffGitHub(out io.Writer, d *result.Diff, places Places) error {
 	w := newAnnotations(out)
+	for _, e := range environmentsOf(d) {
+		w.failedConditions(e.prefix, e.Reasons)
+	}
 	var notices []diffFinding
 	results, lint := annotationsOf(d, places)
 	for _, f := range results {
@@ -55,6 +59,18 @@ func (a *annotations) add(level string, at result.Source, title string, lines ..
 		escaped[i] = data(line)
 	}
 	a.linef("::%s %stitle=%s::%s", level, annotationPlace(at), property(title), strings.Join(escaped, "%0A"))
+}
+
+// failedConditions gives a failed check an error, unless a failure decides it, which has its own.
+func (a *annotations) failedConditions(prefix string, reasons []result.DiffReason) {
+	if slices.ContainsFunc(reasons, func(r result.DiffReason) bool { return r.Kind == result.ReasonFailure && r.Decides }) {
+		return
+	}
+	for _, r := range reasons {
+		if r.Kind == result.ReasonCondition {
+			a.add("error", result.Source{}, prefix+"mesh-audit: --fail-on "+r.Condition, r.Text)
+		}
+	}
 }
 
 // close counts what GitHub would not show in a last notice.

@@ -38,7 +38,7 @@ func (v *diffView) nextStep() nextStep {
 			following = v.stepFor(deciding[0])
 		}
 		if !strings.Contains(step.text, following.text) { // one step can serve both reasons
-			step.text = joinSentences(step.text, following.text)
+			step.text = joinSentences(step.text, v.introduction(), following.text)
 		}
 		step.exitCodeHint = following.exitCodeHint
 	}
@@ -51,6 +51,14 @@ func (v *diffView) nextStep() nextStep {
 		step.command = v.AcceptCommand
 	}
 	return step
+}
+
+// introduction names the unread input before its step, which would otherwise seem to concern the files of the previous step.
+func (v *diffView) introduction() string {
+	if location := v.headlineLocation(); location != "" && v.headlineReason().Kind == result.ReasonUnread {
+		return "In addition, " + location + " could not be read."
+	}
+	return ""
 }
 
 // acceptingHelps reports whether --accept removes a reason for the result. In a failed check, that must be a condition,
