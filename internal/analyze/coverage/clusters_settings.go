@@ -46,11 +46,11 @@ func (c *Comparison) checkMembership() {
 		if was.Role == snapshot.RoleRemote && is.Role == "" && len(after.Snapshot.Istiods) == 0 &&
 			!after.Snapshot.Has(snapshot.Key{Kind: was.Object.Kind, Name: was.Object.Name}) {
 			report("remote-profile-removed", "the cluster's Istio installation (remote profile) is removed. Unless it is installed in another way, "+
-				"new pods get no sidecar and proxies cannot reach istiod")
+				"new pods get no sidecar and proxies cannot reach istiod. Check that the cluster keeps its installation")
 		}
 		if was.Role != "" && is.Role != "" && was.CAAddress != is.CAAddress {
 			report("ca-address", "the certificate authority (global.caAddress) changes. Requests between clusters fail unless all clusters "+
-				"share a root certificate, which mesh-audit cannot check")
+				"share a root certificate, which mesh-audit cannot check. Compare the root certificates of the clusters")
 		}
 		c.checkRemoteSecrets(before.Snapshot, after.Snapshot)
 		servesRemotes := !head.Multicluster() || slices.ContainsFunc(head.Clusters, func(other *mesh.Cluster) bool { return !other.Primary })
