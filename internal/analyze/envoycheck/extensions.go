@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/known/anypb"
@@ -45,10 +46,10 @@ func checkTypeName(name protoreflect.FullName) *Problem {
 func extensionType(config *anypb.Any) protoreflect.FullName {
 	name := typeName(config.GetTypeUrl())
 	if name.Name() == "TypedStruct" {
-		if m, err := config.UnmarshalNew(); err == nil {
-			if typed, ok := m.(interface{ GetTypeUrl() string }); ok {
-				return typeName(typed.GetTypeUrl())
-			}
+		var typed anypb.Any // it has the same field numbers, and leaves the value encoded
+		err := proto.Unmarshal(config.GetValue(), &typed)
+		if err == nil {
+			return typeName(typed.GetTypeUrl())
 		}
 	}
 	return name
