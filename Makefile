@@ -70,7 +70,7 @@ RACE_TESTS := Live|Remote|Interrupted|Verify|^Test(Cases|Regressions|DiffBookinf
 
 race: ## Test concurrent code with the race detector
 	$(RACE) -skip '^Test(ChangeIsRun|ChangeOfCompetingRoutesIsRun|RunningPods)$$' ./audit ./audit/input ./audit/mesh ./audit/load ./audit/revision ./audit/verify
-	$(RACE) -run 'TestConcurrent|TestMeshWideChanges' ./audit/lint ./internal/analyze/change
+	$(RACE) -run 'TestConcurrent|TestMeshWideChanges' ./audit/lint ./internal/analyze/change ./internal/analyze/suggest
 	$(RACE) -run '$(RACE_TESTS)' ./plugin
 
 # Stricter linters apply only to code written since this release.

@@ -70,7 +70,7 @@ func (c *Computation) WithSidecars(snap *snapshot.Snapshot, s Selection) (*resul
 }
 
 // shareAcrossSidecars gives a run with other Sidecars the computation's clusters, load assignments and inbound listeners.
-// With 4,000 services, that saves about a tenth of the CPU time of suggest.
+// With 4,000 services, that saves 7% of the CPU time of suggest.
 func (c *Computation) shareAcrossSidecars(r *run) {
 	if len(c.batches) == len(r.mesh.Views) && !edits.NoShortcuts {
 		r.like = c.batches
