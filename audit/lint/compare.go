@@ -1,6 +1,7 @@
 package lint
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 
@@ -45,7 +46,7 @@ func Start(base, head *audit.Computation, o Options) (finish func(d *result.Diff
 
 // runPasses runs the rules on the base and the head. It skips the checks that cannot affect the comparison.
 func runPasses(base, head *audit.Computation, edited edits.List, o *Options) [2]*Pass {
-	o.analyzer = calls.NewAnalyzer()
+	o.analyzer = cmp.Or(o.Analyzer, calls.NewAnalyzer())
 	before, after := newPass(base, o), newPass(head, o)
 	if f := newFocus(before, after, edited); f != nil {
 		before.focus, after.focus = f, f
@@ -56,7 +57,7 @@ func runPasses(base, head *audit.Computation, edited edits.List, o *Options) [2]
 		}
 		before, after = newPass(base, o), newPass(head, o)
 	}
-	o.analyzer = nil
+	o.analyzer = o.Analyzer
 	after.baseInput = base.Mesh().Snapshot
 	after.baseMesh = base.Mesh() // a change that has a focus moves no workload
 	after.baseNetwork = sync.OnceValue(func() *dataplane.Network { return dataplane.FromAudit(base.Mesh(), base.Audit) })

@@ -37,6 +37,9 @@ type Options struct {
 	FixCost func(fixed *snapshot.Snapshot) (*result.Cost, error)
 	// Validator checks the generated configuration with a real Envoy. It can be nil.
 	Validator calls.Validator
+	// Analyzer lets Compare reuse the messages that an earlier analysis of the same computations decoded. It can be nil.
+	// Nothing else may use it meanwhile.
+	Analyzer *calls.Analyzer
 	// Progress is called as proxies are finished; nil: not at all.
 	Progress func(done, total int)
 

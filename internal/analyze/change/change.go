@@ -53,6 +53,8 @@ type Options struct {
 	Traffic *traffic.Seen
 	// Validator checks the generated configuration with a real Envoy. It can be nil.
 	Validator calls.Validator
+	// Analyzer keeps the decoded messages for a later analysis. It can be nil.
+	Analyzer *calls.Analyzer
 	// Explain, if not nil, adds details to the new failures and returns the resulting gaps. It runs concurrently with readers of the calls.
 	Explain func([]result.CallChange) []result.Gap
 	// HidesPotentialFailures is true if a passing report only summarizes them. In a large mesh, their causes then need no test.
@@ -169,6 +171,7 @@ func analyze(ctx context.Context, base, head Side, compared func() *result.Diff,
 	a.dependencies = [2]*dependency.Index{dependency.New(base.Mesh, o.Traffic), dependency.New(head.Mesh, o.Traffic)}
 	a.policiesUnread = base.Mesh.Snapshot.AnyNetworkPoliciesUnread() || head.Mesh.Snapshot.AnyNetworkPoliciesUnread()
 	a.networks = [2]*dataplane.Network{a.newNetwork(base.Mesh, base.Audit), a.newNetwork(head.Mesh, head.Audit)}
+	a.networks[reach.Base].Analyzer = cmp.Or(o.Analyzer, a.networks[reach.Base].Analyzer)
 	a.networks[reach.Head].Analyzer = a.networks[reach.Base].Analyzer // the audits can share messages
 	a.diff = sync.OnceValue(func() *result.Diff {
 		d := compared()

@@ -7,6 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/mesh-audit/mesh-audit/audit"
+	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/explain"
 	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/lint"
@@ -41,7 +42,7 @@ func (o Options) compare(ctx context.Context, base, head *input.Mesh) (*result.D
 	if err != nil {
 		return nil, err
 	}
-	if o.resultOf(*recovered) != o.resultOf(*current) || gate.FailingRequests(recovered) != gate.FailingRequests(current) {
+	if o.resultOf(recovered) != o.resultOf(current) || gate.FailingRequests(recovered) != gate.FailingRequests(current) {
 		warnOfTemporaryFailures(recovered, current)
 		return recovered, nil
 	}
@@ -60,7 +61,7 @@ func warnOfTemporaryFailures(recovered, current *result.Diff) {
 
 // isSettled is false if the outage itself can be the reason for a result, as it can for a gap, a lint finding or an unreachable route.
 func (o Options) isSettled(d *result.Diff) bool {
-	outcome := o.resultOf(*d)
+	outcome := o.resultOf(d)
 	if len(o.Conditions) == 0 { // any difference decides
 		return outcome != result.GateIncomplete && (d.Summary.Changed > 0 || len(d.Inputs) == 0)
 	}
@@ -77,9 +78,8 @@ func (o Options) check() *change.Check {
 	}
 }
 
-func (o Options) resultOf(d result.Diff) result.GateResult {
-	gate.Diff(&d, o.Conditions)
-	return d.Result
+func (o Options) resultOf(d *result.Diff) result.GateResult {
+	return gate.Decide(d, o.Conditions).Result
 }
 
 // compareAsIs collects the facts about the selected proxies of two meshes, and marks those that are accepted.
@@ -95,8 +95,11 @@ func (o Options) compareAsIs(ctx context.Context, base, head *input.Mesh) (_ *re
 	if seen != nil && before.Mesh != nil && after.Mesh != nil {
 		seen.Attribute(before.Mesh, after.Mesh)
 	}
+	if seen != nil && !edits.NoShortcuts { // lint then runs after the comparison, so it can reuse the decoded messages
+		o.Lint.Analyzer = calls.NewAnalyzer()
+	}
 	findings := o.startLint(before.computed, after.computed)
-	options := change.Options{Select: o.Select, Traffic: seen, Validator: o.Validator, Progress: o.showStage}
+	options := change.Options{Select: o.Select, Traffic: seen, Validator: o.Validator, Analyzer: o.Lint.Analyzer, Progress: o.showStage}
 	options.HidesPotentialFailures = o.ShortReport && gate.CanFail(o.Conditions)
 	options.Explain = func(calls []result.CallChange) []result.Gap { return explain.Failures(after.Mesh, after.Audit, calls) }
 	d, dependsOnReadiness, err := change.DiffForCheck(ctx, before.Side, after.Side, o.check(), options)
