@@ -66,11 +66,7 @@ func (a *assembly) add(view *mesh.View, p *xds.Projection, number func(result.Re
 	for i, s := range p.Scopes {
 		rates[i] = a.memory.add(s, len(a.out.Groups))
 		s.ID = fmt.Sprintf("s%d", len(a.out.Scopes)+1)
-		built := s.Resources
-		if s.HasEarlierClusters {
-			built.CDS, built.EDS = nil, nil
-		}
-		renumber(&built)
+		renumber(new(s.NewResources()))
 		for _, g := range s.Groups {
 			g.ID = fmt.Sprintf("g%d", len(a.out.Groups)+1)
 			g.Scope, g.Cluster = s.ID, g.Members[0].ClusterName()

@@ -47,9 +47,9 @@ func chosenBatches(view *mesh.View, proxies []*mesh.Proxy, copiesClusters bool) 
 	n := 0
 	if 2*own >= len(proxies) {
 		n = own / leastBatch
-	}
-	if copiesClusters && usesWorker(len(proxies)) { // a worker would have little to do
-		n = max(n, 2)
+		if copiesClusters && usesWorker(len(proxies)) { // a worker would have little to do
+			n = max(n, 2)
+		}
 	}
 	if n = min(n, mostBatches); n < 2 {
 		return []*batch{{proxies: proxies, usesWorker: usesWorker(len(proxies))}}

@@ -8,8 +8,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
-// The lists of clusters take memory for each namespace and service. TestChangeIsRun checks their contents.
-func TestRouteEditKeepsTheListsOfClusters(t *testing.T) {
+// The lists take memory for each namespace and service. TestChangeIsRun checks their contents.
+func TestRouteEditKeepsTheOtherLists(t *testing.T) {
 	manifests := meshtest.Namespaces("shop") + meshtest.Workload{Name: "shop/cart"}.String() +
 		meshtest.Object("Service", "shop/cart", "selector: {app: cart}", "ports: [{name: http, port: 80}]")
 	route := func(timeout string) string {
@@ -27,8 +27,10 @@ func TestRouteEditKeepsTheListsOfClusters(t *testing.T) {
 			t.Fatal(err)
 		}
 		before, after := base.Audit.Scopes[0].Resources, head.Audit.Scopes[0].Resources
-		if xdslist.KeyOf(before.CDS) != xdslist.KeyOf(after.CDS) || xdslist.KeyOf(before.EDS) != xdslist.KeyOf(after.EDS) {
-			t.Errorf("edit %d: the head has a copy of the lists", i)
+		for _, xdsType := range []string{"cds", "eds", "lds"} {
+			if xdslist.KeyOf(*before.Of(xdsType)) != xdslist.KeyOf(*after.Of(xdsType)) {
+				t.Errorf("edit %d: the head has its own %s list", i, xdsType)
+			}
 		}
 	}
 }

@@ -24,7 +24,7 @@ type Earlier struct {
 	Relocate func(result.Ref) result.Ref
 	// Changed lists the resources that differ between the meshes. Nothing else differs.
 	Changed map[snapshot.Key]bool
-	// KeepsReasons is set if the caller retains Reasons under their IDs. See ScopeResult.HasEarlierClusters.
+	// KeepsReasons is set if the caller retains Reasons under their IDs. See ScopeResult.NewResources.
 	KeepsReasons bool
 }
 
@@ -59,9 +59,10 @@ func (b *Builder) Reuse(earlier *Earlier) {
 		}
 		return ids[id] - 1
 	}
-	b.earlier.clusters = b.earlier.copier
+	b.earlier.editsOnlyHTTP = earlier.editsOnlyHTTPRoutes(b.run.View)
+	b.earlier.outbound = b.earlier.copier
 	if earlier.KeepsReasons {
-		b.earlier.clusters = newCopier(earlier.Relocate)
+		b.earlier.outbound = newCopier(earlier.Relocate)
 	}
 	for _, p := range earlier.Projections {
 		for _, s := range p.Scopes {
@@ -79,8 +80,10 @@ type reuse struct {
 	sameLists map[[2]xdslist.Key[*scope.Service]]bool
 	samePairs [][2]*scope.Service // the last services that were the same, by their Index
 	copier    *copier
-	clusters  *copier // for outbound clusters and load assignments
+	outbound  *copier // for outbound clusters, load assignments and listeners
 	edits     map[[2]xdslist.Key[*scope.EgressListener]]*route.Edits
+
+	editsOnlyHTTP bool // see editsOnlyHTTPRoutes
 }
 
 type proxyName struct{ namespace, name string }
@@ -111,10 +114,12 @@ func (b *Builder) copyEarlier(members *scopeMembers) {
 		return
 	}
 	if e.can.Has(edits.Clusters) && sh.common.clusters == nil {
-		sh.common.clusters = b.sharedListOf(s, e.clusters.list(old.Resources.CDS))
-		sh.common.endpoints = b.sharedListOf(s, e.clusters.list(old.Resources.EDS))
-		sh.common.clusters.hasEarlierReasons = e.KeepsReasons
+		sh.common.clusters = b.sharedListOf(s, e.outbound.list(old.Resources.CDS))
+		sh.common.endpoints = b.sharedListOf(s, e.outbound.list(old.Resources.EDS))
+		sh.common.clusters.isKept = e.KeepsReasons
+		sh.common.endpoints.isKept = e.KeepsReasons
 	}
+	b.keepListeners(members, old)
 	if edited := e.editsOf(old.scope, s); edited != nil {
 		sh.earlier = &earlierRoutes{old.ScopeResult, edited}
 	}

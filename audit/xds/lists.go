@@ -22,8 +22,7 @@ type list struct {
 	bytes     int64
 	endpoints int
 	fans      []*run.Fan
-
-	hasEarlierReasons bool // see ScopeResult.HasEarlierClusters
+	isKept    bool // see shared.keptTypes
 }
 
 // TypeFan is the Fan of a list of one xDS type.

@@ -7,6 +7,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/audit/xds/listener"
 	"github.com/mesh-audit/mesh-audit/audit/xds/route"
 )
 
@@ -26,18 +27,27 @@ type ScopeResult struct {
 	result.Scope
 	Groups []*GroupResult
 	Fans   []TypeFan // what its resources weigh for each service
-	// HasEarlierClusters is set if the scope's clusters and load assignments refer to Earlier.Reasons, and are read-only.
-	HasEarlierClusters bool
+	scope  *scope.Scope
 
-	scope    *scope.Scope
-	hasGaps  bool            // see shared.hasGaps
-	editable map[string]bool // see shared.editable
-	excluded []scope.Exclusion
-	uses     *commonUses // shared with similar scopes; can be nil
+	keptTypes []string             // see shared.keptTypes
+	listeners []*listener.Listener // of Resources.LDS; only with digests, for a later change
+	hasGaps   bool                 // see shared.hasGaps
+	editable  map[string]bool      // see shared.editable
+	excluded  []scope.Exclusion
+	uses      *commonUses // shared with similar scopes; can be nil
 }
 
 // ListenerExclusions returns the watched decisions that keep something out of the scope's outbound listeners.
 func (s *ScopeResult) ListenerExclusions() []scope.Exclusion { return s.excluded }
+
+// NewResources omits the read-only lists that refer to Earlier.Reasons instead of the builder's reasons.
+func (s *ScopeResult) NewResources() result.Resources {
+	resources := s.Resources
+	for _, xdsType := range s.keptTypes {
+		*resources.Of(xdsType) = nil
+	}
+	return resources
+}
 
 // Namespace is that of its proxies.
 func (s *ScopeResult) Namespace() string { return s.scope.Namespace }
@@ -138,7 +148,8 @@ type shared struct {
 	editable  map[string]bool // the route configurations that route.Builder.Edit accepts, by name
 	earlier   *earlierRoutes  // nil if all route configurations have to be built
 
-	omitsRoutes bool // the caller needs only the listeners
+	keptTypes   []string // of the lists that are taken from an earlier prediction with their reasons
+	omitsRoutes bool     // the caller needs only the listeners
 }
 
 // projectScope groups the members of a scope, and builds the inbound resources that they still lack.
@@ -148,7 +159,10 @@ func (b *Builder) projectScope(members *scopeMembers) *ScopeResult {
 	out.Resources = sh.Resources
 	out.By, out.Text = describe(s)
 	out.uses = sh.common.uses
-	out.HasEarlierClusters = sh.common.clusters.hasEarlierReasons
+	out.keptTypes = sh.keptTypes
+	if sh.listeners != nil && b.run.Digests {
+		out.listeners = sh.listeners.all
+	}
 	if sh.listeners != nil {
 		out.excluded = sh.listeners.excluded
 	}
@@ -236,6 +250,11 @@ func (b *Builder) shareRouting(sh *shared, s *scope.Scope, p *mesh.Proxy) {
 			sh.listeners.excluded = excluded
 			common.listeners[key] = sh.listeners
 		}
+		if sh.listeners.isKept {
+			for _, exclusion := range sh.listeners.excluded {
+				b.run.Rec.Excluded(exclusion.Subject, exclusion.Reason)
+			}
+		}
 		sh.use("lds", sh.listeners.list)
 		sh.editable = map[string]bool{}
 		sh.routes = b.alikeRoutesOf(s)
@@ -262,6 +281,9 @@ func (sh *shared) use(xdsType string, l *list) {
 	*sh.bytes.Of(xdsType) = l.bytes
 	sh.counts.Endpoints += l.endpoints
 	sh.bytes.Total += l.bytes
+	if l.isKept {
+		sh.keptTypes = append(sh.keptTypes, xdsType)
+	}
 	for _, fan := range l.fans {
 		sh.fans = append(sh.fans, TypeFan{xdsType, fan})
 	}

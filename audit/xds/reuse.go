@@ -30,9 +30,10 @@ func (b *Builder) internComposites(p *Projection) {
 	var listeners xdslist.Seen[*result.Resource]
 	interned := map[any]any{}
 	for _, s := range p.Scopes {
-		if key := xdslist.KeyOf(s.Resources.LDS); !lists[key] {
+		list := s.NewResources().LDS
+		if key := xdslist.KeyOf(list); !lists[key] {
 			lists[key] = true
-			b.run.Pool.InternComposite(listeners.Add(s.Resources.LDS))
+			b.run.Pool.InternComposite(listeners.Add(list))
 		}
 		for i, r := range s.Resources.RDS {
 			built := r.Message
