@@ -30,7 +30,8 @@ const helmfileReleaseKind = HelmfileKind + "Release"
 
 var (
 	helmfilePath = regexp.MustCompile(`helmfile.*\.(ya?ml|gotmpl)$`)
-	helmfileKey  = regexp.MustCompile(`(?m)^(\{\s*)?"?(releases|helmfiles|bases)"?:`)
+	helmfileKeys = []string{"releases", "helmfiles", "bases"}
+	helmfileKey  = regexp.MustCompile(`(?m)^(\{\s*)?"?(` + strings.Join(helmfileKeys, "|") + `)"?:`)
 	resourceKey  = regexp.MustCompile(`(?m)^(\{\s*)?"?apiVersion"?:`)
 )
 
@@ -44,6 +45,11 @@ func isHelmfile(at source.Path, named bool) bool {
 	}
 	text, _ := at.Read() // an unreadable file is reported as a manifest
 	isTemplate := strings.HasPrefix(at.Base(), "helmfile.y") && (bytes.HasPrefix(text, []byte("{{")) || bytes.Contains(text, []byte("\n{{")))
+	// The expressions take 0.1 seconds for a large snapshot, in which they find nothing.
+	mentionsKey := slices.ContainsFunc(helmfileKeys, func(key string) bool { return bytes.Contains(text, []byte(key)) })
+	if !isTemplate && !mentionsKey {
+		return false
+	}
 	return !resourceKey.Match(text) && (isTemplate || helmfileKey.Match(text))
 }
 
