@@ -127,6 +127,10 @@ func startCluster(dir string, a accounts, serverFlags ...string) (*cluster, erro
 		ControlPlaneStartTimeout: 3 * time.Minute,
 		ControlPlaneStopTimeout:  time.Minute,
 	}}
+	err = assignAddresses(&c.env.ControlPlane)
+	if err != nil {
+		return nil, err
+	}
 	flags := c.env.ControlPlane.GetAPIServer().Configure().Set("service-cluster-ip-range", "10.96.0.0/12")
 	flags.Set("advertise-address", "192.0.2.10") // never contacted; without it, the server needs a default route
 	for _, text := range serverFlags {

@@ -14,7 +14,7 @@ import (
 // startPrometheus serves the OpenMetrics samples on loopback and returns the URL. It scrapes nothing.
 func startPrometheus(t *testing.T, samples string, flags ...string) string {
 	t.Helper()
-	data, address := t.TempDir(), fmt.Sprint("127.0.0.1:", freePort(t))
+	data, address := t.TempDir(), serverAddress(t)
 	backfill := exec.Command("promtool", "tsdb", "create-blocks-from", "openmetrics", "--max-block-duration=2000h",
 		write(t, samples+"# EOF\n"), data)
 	if out, err := backfill.CombinedOutput(); err != nil {
@@ -73,7 +73,7 @@ func post(t *testing.T, address, body string) (status int) {
 // startVictoriaMetrics serves the OpenMetrics samples on loopback and returns the URL.
 func startVictoriaMetrics(t *testing.T, samples string) string {
 	t.Helper()
-	address := fmt.Sprint("127.0.0.1:", freePort(t))
+	address := serverAddress(t)
 	server := startMetricsServer(t, address, "/health", exec.CommandContext(t.Context(), "victoria-metrics",
 		"-storageDataPath", t.TempDir(), "-retentionPeriod", "60d", "-httpListenAddr", address, "-loggerLevel", "ERROR", "-search.disableCache"))
 	inMilliseconds := strings.ReplaceAll(samples, "\n", "000\n")

@@ -3,14 +3,11 @@ package e2e
 import (
 	"context"
 	"encoding/json"
-	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 )
@@ -34,23 +31,6 @@ func (i *istiod) log(t testing.TB) []byte {
 	return text
 }
 
-// usedPorts has the results of freePort. The kernel can offer a port again before a server has bound it.
-var usedPorts sync.Map
-
-func freePort(t testing.TB) int {
-	t.Helper()
-	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = l.Close() }()
-	port := l.Addr().(*net.TCPAddr).Port
-	if _, used := usedPorts.LoadOrStore(port, true); used {
-		return freePort(t)
-	}
-	return port
-}
-
 // startIstiod runs istiod on the cluster until the test ends, and waits until
 // it has read it all.
 func startIstiod(t testing.TB, c *cluster, env ...string) *istiod {
@@ -61,7 +41,7 @@ func startIstiod(t testing.TB, c *cluster, env ...string) *istiod {
 // startIstiodWithLog is startIstiod with a value for --log_output_level.
 func startIstiodWithLog(t testing.TB, c *cluster, level string, env ...string) *istiod {
 	t.Helper()
-	address := func() string { return fmt.Sprintf("127.0.0.1:%d", freePort(t)) }
+	address := func() string { return serverAddress(t) }
 	i := &istiod{xds: address(), http: address(), https: address(), metrics: address()}
 	cmd := exec.Command(bin("pilot-discovery"), "discovery", "--kubeconfig", c.kubeconfig,
 		"--httpAddr", i.http, "--grpcAddr", i.xds, "--secureGRPCAddr", address(), "--httpsAddr", i.https,
