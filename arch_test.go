@@ -71,7 +71,7 @@ var onlyHere = map[string][]string{
 	"github.com/envoyproxy/go-control-plane": {
 		"audit/calls", "audit/cause", "audit/envoy", "audit/explain", "audit/follow", "audit/sent", "audit/verify", "audit/xds", "audit/xds/",
 		"internal/analyze/dataplane",
-		"internal/analyze/envoycheck", "internal/predict/sharedroutes",
+		"internal/analyze/envoycheck", "internal/predict/sharedroutes", "internal/predict/chainparts", "internal/predict/xdsdigest",
 	},
 	module + "internal/analyze/change": {"audit/fates", "internal/analyze/migration", "internal/analyze/suggest", "internal/decide/verdict"},
 	"google.golang.org/grpc":           {"audit/verify"},
@@ -98,7 +98,8 @@ func TestImports(t *testing.T) {
 			if isOurs && stageOf[ours] != "Shared" && !slices.Contains(mayImport[stage], stageOf[ours]) {
 				t.Errorf("%s (%s) must not import %s (%s)", pkg, stage, ours, stageOf[ours])
 			}
-			if isOurs && pkg == "audit/calls" && ours != "internal/shared/xdslist" { // the conformance module links a part of it too
+			isLinked := ours == "internal/shared/xdslist" || ours == "internal/shared/protofields" // in conformance/internal
+			if isOurs && pkg == "audit/calls" && !isLinked {
 				t.Errorf("audit/calls must not import %s, because the conformance module links its directory", ours)
 			}
 			for prefix, where := range onlyHere {

@@ -6,6 +6,7 @@ require (
 	github.com/cncf/xds/go v0.0.0-20260202195803-dba9d589def2
 	github.com/envoyproxy/go-control-plane/envoy v1.37.1-0.20260713214202-ca8ce173c36f
 	github.com/google/go-cmp v0.7.0
+	github.com/mesh-audit/mesh-audit/internal/shared/protofields v0.0.0
 	github.com/mesh-audit/mesh-audit/internal/shared/xdslist v0.0.0
 	github.com/miekg/dns v1.1.72
 	github.com/prometheus/common v0.67.5
@@ -222,3 +223,5 @@ tool (
 )
 
 replace github.com/mesh-audit/mesh-audit/internal/shared/xdslist => ./internal/xdslist
+
+replace github.com/mesh-audit/mesh-audit/internal/shared/protofields => ./internal/protofields

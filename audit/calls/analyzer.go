@@ -20,6 +20,8 @@ import (
 	tcpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/tcp_proxy/v3"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/protofields"
 )
 
 // Analyzer inspects proxy configurations without sending requests through them. It caches results
@@ -146,13 +148,7 @@ func (a *Analyzer) digest(m proto.Message) uint64 {
 func (a *Analyzer) digestWithout(m proto.Message, omitted ...protoreflect.Name) uint64 {
 	digest, known := a.digests[m]
 	if !known {
-		rest := m.ProtoReflect().New()
-		for field, value := range m.ProtoReflect().Range {
-			if !slices.Contains(omitted, field.Name()) {
-				rest.Set(field, value)
-			}
-		}
-		digest = a.digest(rest.Interface())
+		digest = a.digest(protofields.Without(m, omitted...))
 		a.digests[m] = digest
 	}
 	return digest

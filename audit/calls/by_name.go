@@ -81,8 +81,18 @@ func (x byName[M]) sortedNames() []string {
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return x.get(name) == nil })
 }
 
-// differences returns the names for which another index with the same shared list has another message. They can repeat.
-func (x byName[M]) differences(other byName[M]) []string {
-	names := slices.AppendSeq(slices.Collect(maps.Keys(x.own)), maps.Keys(other.own))
-	return slices.DeleteFunc(names, func(name string) bool { return x.get(name) == other.get(name) })
+// differences returns the names for which another index with the same shared list has another message.
+func (x byName[M]) differences(other byName[M]) (names []string) {
+	for name, m := range x.own {
+		if m != other.get(name) {
+			names = append(names, name)
+		}
+	}
+	shared := byName[M]{shared: x.shared}
+	for name, m := range other.own {
+		if _, isCompared := x.own[name]; !isCompared && m != shared.get(name) {
+			names = append(names, name)
+		}
+	}
+	return names
 }

@@ -7,6 +7,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/protofields"
 )
 
 // uncertainFields can change the outcome of a request, but are not simulated. istiod sets none of them. A request that passes
@@ -67,29 +69,15 @@ func unsimulatedWithin(message proto.Message) (names []string) {
 	if message == nil {
 		return nil
 	}
-	var visit func(protoreflect.Message)
-	visit = func(m protoreflect.Message) {
-		if name := m.Descriptor().FullName(); name.Parent() == "google.protobuf" || opaqueMessages[name] {
+	var visit func(proto.Message)
+	visit = func(m proto.Message) {
+		if name := proto.MessageName(m); name.Parent() == "google.protobuf" || opaqueMessages[name] {
 			return
 		}
-		names = append(names, unsimulated(m.Interface())...)
-		for field, value := range m.Range {
-			switch {
-			case field.Message() == nil, field.IsMap() && field.MapValue().Message() == nil:
-			case field.IsMap():
-				for _, item := range value.Map().Range {
-					visit(item.Message())
-				}
-			case field.IsList():
-				for i := range value.List().Len() {
-					visit(value.List().Get(i).Message())
-				}
-			default:
-				visit(value.Message())
-			}
-		}
+		names = append(names, unsimulated(m)...)
+		protofields.EachChild(m, visit)
 	}
-	visit(message.ProtoReflect())
+	visit(message)
 	slices.Sort(names)
 	return slices.Compact(names)
 }

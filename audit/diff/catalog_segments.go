@@ -95,7 +95,7 @@ func (c *comparer) itemOfSharedList(w *wideScope, xdsType string, r *result.Reso
 		}
 		return s
 	}
-	var all hostSegment
+	all := hostSegment{digests: make([]byte, 0, 8*len(r.SharedParts))}
 	for _, segment := range c.catalog.segmentsOf(w).hosts.Of(r, summarize) {
 		all.digests = append(all.digests, segment.digests...)
 		all.evidence = append(all.evidence, segment.evidence...)

@@ -3,12 +3,10 @@
 package envoy
 
 import (
-	"crypto/sha256"
 	"encoding/binary"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
@@ -20,6 +18,7 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/predict/xdsdigest"
 )
 
 // Digests says whether contents are digested: only a comparison needs it. Off,
@@ -33,16 +32,8 @@ func (on Digests) Of(m proto.Message) result.Digest {
 	if !on {
 		return 0
 	}
-	buffer, _ := buffers.Get().(*[]byte)
-	defer buffers.Put(buffer)
-	var err error
-	if *buffer, err = deterministic.MarshalAppend((*buffer)[:0], m); err != nil {
-		return 0
-	}
-	return sum(*buffer)
+	return xdsdigest.Of(m)
 }
-
-var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // Join digests what is made of several digests and texts.
 func (on Digests) Join(parts []result.Digest, texts ...string) result.Digest {
@@ -60,17 +51,12 @@ func (on Digests) Join(parts []result.Digest, texts ...string) result.Digest {
 			b = append(append(append(b, '"'), t...), '"')
 		}
 	}
-	return sum(b)
-}
-
-func sum(b []byte) result.Digest {
-	s := sha256.Sum256(b)
-	return result.Digest(max(1, binary.BigEndian.Uint64(s[:])))
+	return xdsdigest.Sum(b)
 }
 
 // Assignment digests a load assignment, which can be nil. The same endpoints have the same digest under any name.
 func (on Digests) Assignment(a *endpointv3.ClusterLoadAssignment) result.Digest {
-	return on.Of(&endpointv3.ClusterLoadAssignment{Endpoints: a.GetEndpoints(), Policy: a.GetPolicy()})
+	return on.Of(xdsdigest.WithoutName(a))
 }
 
 // Listener digests a listener without its chains.

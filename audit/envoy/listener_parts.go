@@ -1,8 +1,6 @@
 package envoy
 
 import (
-	"cmp"
-	"encoding/json"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/predict/chainparts"
 )
 
 // Origin says what a filter chain is sent for.
@@ -46,48 +45,17 @@ func ListenerChains(l *listenerv3.Listener, origins map[*listenerv3.FilterChain]
 func ListenerChainsFunc(
 	l *listenerv3.Listener, origins map[*listenerv3.FilterChain]Origin, targets func(*listenerv3.FilterChain) []string,
 ) (parts []result.Part, chains []*listenerv3.FilterChain) {
-	type chainPart struct {
-		result.Part
-		chain *listenerv3.FilterChain
+	summarize := func(fc *listenerv3.FilterChain) chainparts.Summary[Origin] {
+		return chainparts.Summary[Origin]{Chain: fc, Match: new(PartMatch(l, fc)), Targets: targets(fc), Details: origins[fc]}
 	}
-	list := make([]chainPart, 0, len(l.FilterChains)+1)
-	add := func(fc *listenerv3.FilterChain, match string) {
-		origin := origins[fc]
-		list = append(list, chainPart{result.Part{
-			Match:   &match,
-			To:      targets(fc),
-			By:      origin.By,
-			Service: origin.Service,
-			Bytes:   int64(proto.Size(fc)),
-		}, fc})
-	}
-	for _, fc := range l.FilterChains {
-		add(fc, PartMatch(l, fc))
-	}
-	if l.DefaultFilterChain != nil {
-		add(l.DefaultFilterChain, "default")
-	}
-	slices.SortStableFunc(list, func(x, y chainPart) int { return compareChainParts(&x.Part, &y.Part) })
-	parts, chains = slices.Grow(parts, len(list)), slices.Grow(chains, len(list))
-	for i := range list {
-		parts, chains = append(parts, list[i].Part), append(chains, list[i].chain)
+	for _, summary := range chainparts.Sorted(l, summarize) {
+		parts = append(parts, result.Part{
+			Match: summary.Match, To: summary.Targets, By: summary.Details.By, Service: summary.Details.Service,
+			Bytes: int64(proto.Size(summary.Chain)),
+		})
+		chains = append(chains, summary.Chain)
 	}
 	return parts, chains
-}
-
-// compareChainParts orders chains by match, then by what the part says in JSON.
-func compareChainParts(x, y *result.Part) int {
-	canonical := func(p *result.Part) string {
-		text, _ := json.Marshal(struct {
-			Match *string  `json:"match,omitempty"`
-			To    []string `json:"to,omitempty"`
-		}{p.Match, p.To})
-		return string(text)
-	}
-	if c := cmp.Compare(*x.Match, *y.Match); c != 0 {
-		return c
-	}
-	return cmp.Compare(canonical(x), canonical(y))
 }
 
 // ChainTargets returns the sorted names of the clusters and routes that a filter chain leads to.

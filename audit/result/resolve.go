@@ -1,10 +1,10 @@
 package result
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 )
@@ -13,8 +13,12 @@ import (
 // The name of a proxy in a remote cluster must end in @CLUSTER.
 func (a *Audit) Find(namespace, name string) *Proxy {
 	name, cluster, _ := strings.Cut(name, "@")
-	i, _ := slices.BinarySearchFunc(a.Proxies, [2]string{namespace, name}, func(p Proxy, key [2]string) int {
-		return cmp.Or(cmp.Compare(p.Namespace, key[0]), cmp.Compare(p.Name, key[1]))
+	i := sort.Search(len(a.Proxies), func(i int) bool { // slices.BinarySearchFunc would copy each Proxy
+		p := &a.Proxies[i]
+		if p.Namespace != namespace {
+			return p.Namespace > namespace
+		}
+		return p.Name >= name
 	})
 	for ; i < len(a.Proxies) && a.Proxies[i].Name == name && a.Proxies[i].Namespace == namespace; i++ {
 		if p := &a.Proxies[i]; a.Mesh.RemoteName(p.Cluster) == a.Mesh.RemoteName(cluster) {

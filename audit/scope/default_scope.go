@@ -147,11 +147,13 @@ func (in *imported) with(own *imported, v *visibility) *imported {
 		return xdslist.Splice(common, nil, added, func(x, y *Service) int { return rank(x) - rank(y) })
 	}
 	out := &imported{
-		common: in, byHost: own.byHost, listed: merge(in.listed, own.listed, listedRank), services: merge(in.services, own.services, hostRank),
+		common: in, byHost: own.byHost, listed: merge(in.listed, own.listed, listedRank),
 		nodeDependent: in.nodeDependent || own.nodeDependent, localityDependent: in.localityDependent || own.localityDependent,
 	}
-	if slices.Equal(out.listed, out.services) {
-		out.services = out.listed
+	out.services = out.listed
+	listsEachHostOnce := slices.Equal(in.listed, in.services) && slices.Equal(own.listed, own.services)
+	if !listsEachHostOnce {
+		out.services = merge(in.services, own.services, hostRank)
 	}
 	if replaces {
 		out.findDependence()

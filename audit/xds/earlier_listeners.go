@@ -27,7 +27,7 @@ func (e *Earlier) editsOnlyHTTPRoutes(view *mesh.View) bool {
 
 func connectionRoutes(view *mesh.View) (routes []*mesh.VirtualService) {
 	for _, vs := range view.VirtualServices {
-		if len(vs.Spec.GetTcp())+len(vs.Spec.GetTls()) > 0 {
+		if routespec.RoutesConnections(vs.Spec) {
 			routes = append(routes, vs)
 		}
 	}

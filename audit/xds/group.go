@@ -49,7 +49,7 @@ func (sh *shared) ofOwnAddress(p *mesh.Proxy) []*listener.Listener {
 	if sh.listeners == nil || len(p.IPs) == 0 {
 		return nil
 	}
-	return sh.listeners.byAddress[p.IPs[0]]
+	return sh.listeners.forPod(p.IPs[0])
 }
 
 // group tells p's counts and bytes: the scope's, plus its own, less the listeners

@@ -3,6 +3,7 @@ package xds
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -12,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/xds/patch"
 	"github.com/mesh-audit/mesh-audit/audit/xds/route"
 	"github.com/mesh-audit/mesh-audit/audit/xds/run"
+	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
 	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 )
 
@@ -75,21 +77,22 @@ func (b *Builder) sumOf(s *scope.Scope, resources []*result.Resource) listSum {
 // needed to tell a single proxy's difference.
 type listeners struct {
 	*list
-	all       []*listener.Listener            // in the order of list
-	names     []string                        // of route configurations that they refer to, sorted
-	byAddress map[string][]*listener.Listener // those that the proxy with the address does not get
-	routeUses map[string]int                  // by route configuration
+	all       []*listener.Listener // in the order of list
+	names     []string             // of route configurations that they refer to, sorted
+	routeUses map[string]int       // by route configuration
 	sizings   map[listener.Sizes]*sizing
 	excluded  []scope.Exclusion
+
+	hasRenamed bool // an EnvoyFilter has renamed the listener for a pod's address
 }
 
 func (b *Builder) listenersOf(s *scope.Scope, all []*listener.Listener) *listeners {
-	out := &listeners{all: all, byAddress: map[string][]*listener.Listener{}, routeUses: map[string]int{}, sizings: map[listener.Sizes]*sizing{}}
+	out := &listeners{all: all, routeUses: map[string]int{}, sizings: map[listener.Sizes]*sizing{}}
 	resources := make([]*result.Resource, 0, len(all))
 	for _, l := range all {
 		resources = append(resources, &l.Resource)
-		if l.OwnAddress != "" {
-			out.byAddress[l.OwnAddress] = append(out.byAddress[l.OwnAddress], l)
+		if l.OwnAddress != "" && !isNamedAfter(l, l.OwnAddress) {
+			out.hasRenamed = true
 		}
 		for _, r := range l.Routes {
 			out.routeUses[r]++
@@ -98,6 +101,33 @@ func (b *Builder) listenersOf(s *scope.Scope, all []*listener.Listener) *listene
 	out.list = b.sharedListOf(s, resources)
 	out.names = slices.Sorted(maps.Keys(out.routeUses))
 	return out
+}
+
+func isNamedAfter(l *listener.Listener, address string) bool {
+	port, found := strings.CutPrefix(l.Name, address)
+	return found && strings.HasPrefix(port, "_")
+}
+
+// forPod returns the listeners that headless services have for a pod's address. It searches by name,
+// because an index for each namespace takes 1% of the CPU time of scope with 4,000 services.
+func (ls *listeners) forPod(address string) (found []*listener.Listener) {
+	candidates := ls.all
+	if !ls.hasRenamed && !edits.NoShortcuts {
+		start, _ := slices.BinarySearchFunc(ls.all, address+"_", func(l *listener.Listener, prefix string) int {
+			return strings.Compare(l.Name, prefix)
+		})
+		end := start
+		for end < len(ls.all) && isNamedAfter(ls.all[end], address) {
+			end++
+		}
+		candidates = ls.all[start:end]
+	}
+	for _, l := range candidates {
+		if address != "" && l.OwnAddress == address {
+			found = append(found, l)
+		}
+	}
+	return found
 }
 
 // commonKey is what decides the clusters and load assignments of scopes that
@@ -130,7 +160,7 @@ func (b *Builder) common(s *scope.Scope, p *mesh.Proxy) *commonLists {
 	}
 	overrides := s.Overrides()
 	routesConnections := slices.ContainsFunc(overrides.Routes, func(vs *mesh.VirtualService) bool {
-		return len(vs.Spec.GetTcp())+len(vs.Spec.GetTls()) > 0
+		return routespec.RoutesConnections(vs.Spec)
 	})
 	if len(overrides.Hosts) == 0 && !routesConnections {
 		return known

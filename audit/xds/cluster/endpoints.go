@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/predict/xdsdigest"
 )
 
 // assignmentKey is what decides a load assignment (SIZE-30).
@@ -106,7 +107,9 @@ func (cb *clusterBuilder) assign(key assignmentKey, subset string) assigned {
 		message = cb.endpointSource(key.name, key.service, key.port, subset, key.rule).assignment()
 	}
 	made := assigned{bytes: cb.Size(message), endpoints: envoy.EndpointCount(message), message: cb.Retained(message)}
-	made.digest = cb.Digests.Assignment(message)
+	if cb.Digests {
+		made.digest = xdsdigest.OfMeasured(xdsdigest.WithoutName(message))
+	}
 	made.message = cb.Pool.Intern(key.name, made.digest, made.message)
 	return made
 }

@@ -119,7 +119,6 @@ func (cb *clusterBuilder) buildFixed(shape Shape) fixedClusters {
 // ownResource is the resource of a cluster that belongs to no service.
 func (cb *clusterBuilder) ownResource(c *clusterv3.Cluster, reason result.Reason) *result.Resource {
 	r, eds := cb.resource(c, "", nil)
-	r.Digest, r.Parts[0].TLS = cb.Digests.Of(c), cb.Digests.ClusterTLS(c)
 	r.Message = cb.Pool.Intern(r.Name, r.Digest, r.Message)
 	r.Because = []result.ReasonID{cb.Rec.Included(reason)}
 	if eds != "" {

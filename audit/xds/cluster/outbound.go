@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/predict/xdsdigest"
 )
 
 // Outbound are all clusters that the proxies of a scope share, sorted
@@ -158,7 +159,6 @@ func (cb *clusterBuilder) buildSet(svc *mesh.Service, port mesh.Port, rule *scop
 				r.Contributions = append(r.Contributions, result.Contribution{Object: ruleRef(rule), Host: svc.Host, Bytes: int64(added)})
 			}
 		}
-		r.Digest, r.Parts[0].TLS = cb.Digests.Of(c), cb.Digests.ClusterTLS(c)
 		r.Message = cb.Pool.Intern(r.Name, r.Digest, r.Message)
 		set.resources = append(set.resources, r)
 		set.edsNames = append(set.edsNames, eds)
@@ -296,6 +296,10 @@ func (cb *clusterBuilder) resource(c *clusterv3.Cluster, host string, rule *scop
 		part.By = ruleRef(rule)
 	}
 	r = result.Resource{Name: c.GetName(), Bytes: cb.Size(c), Service: host, Parts: parts, Message: cb.Retained(c)}
+	if cb.Digests {
+		r.Digest = xdsdigest.OfMeasured(c)
+		part.TLS = cb.Digests.ClusterTLS(c)
+	}
 	r.Objects, r.Contributions = envoy.ClusterObjects(c), cb.patcher.Contributions(r.Name, r.Bytes)
 	if part.Endpoints != nil {
 		r.Endpoints = *part.Endpoints

@@ -58,7 +58,7 @@ func (cb *clusterBuilder) waypointClusters(s *scope.Scope, svc *scope.Service) (
 				cb.applyWaypointPolicy(c, svc.Service, port, policy)
 				message := c.finish()
 				r, _ := cb.resource(message, svc.Host, rule)
-				r.Because, r.Digest, r.Parts[0].TLS = slices.Clone(because), cb.Digests.Of(message), cb.Digests.ClusterTLS(message)
+				r.Because = slices.Clone(because)
 				out = append(out, &r)
 			}
 		}

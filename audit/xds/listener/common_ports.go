@@ -88,7 +88,7 @@ func overriddenHosts(s *scope.Scope) []string {
 	}
 	hosts := slices.Clone(changed)
 	for _, vs := range s.Egress[0].VirtualServices {
-		routesConnections := len(vs.Spec.GetTcp())+len(vs.Spec.GetTls()) > 0
+		routesConnections := routespec.RoutesConnections(vs.Spec)
 		if !routesConnections || !slices.Contains(overrides.Routes, vs) && !slices.ContainsFunc(routespec.Destinations(vs.Spec), isChanged) {
 			continue
 		}

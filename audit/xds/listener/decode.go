@@ -10,11 +10,16 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/predict/chainparts"
+	"github.com/mesh-audit/mesh-audit/internal/predict/xdsdigest"
 )
 
 // decodedChain holds what depends only on a chain's content. Decoding is expensive, so equal chains share it through the run's pool.
 type decodedChain struct {
 	once     sync.Once
+	match    *string
+	bytes    int
+	digest   result.Digest // of content and operations
 	sites    []inboundSite // the connection managers with an inline route
 	tagSites []tagSite     // the connection managers with tracing
 	// content is the chain's, without the hosts in its routes' operations.
@@ -30,13 +35,15 @@ func (b *Builder) decode(fc *listenerv3.FilterChain) *decodedChain {
 		return c
 	}
 	c = &decodedChain{}
-	if b.Pool != nil {
-		c, _ = b.Pool.Intern("", b.Digests.Of(fc), c).(*decodedChain)
+	if b.Pool != nil && b.Digests {
+		c, _ = b.Pool.Intern("", xdsdigest.CacheKey(fc), c).(*decodedChain)
 	}
 	if isShared {
 		b.listeners.decoded[fc] = c
 	}
 	c.once.Do(func() {
+		c.match = new(envoy.ChainMatch(fc.GetFilterChainMatch()))
+		c.bytes = proto.Size(fc)
 		managers := envoy.ConnectionManagers(fc)
 		for i, f := range fc.GetFilters() {
 			if f.GetConfigDiscovery() != nil {
@@ -47,22 +54,28 @@ func (b *Builder) decode(fc *listenerv3.FilterChain) *decodedChain {
 				c.objects.Add(b.filterObjects(h.GetTypedConfig()))
 			}
 			if managers[i] != nil {
-				c.addManager(managers[i], f, fc)
+				c.addManager(managers[i], f)
 			}
 		}
 		c.targets = envoy.DecodedChainTargets(fc, managers)
 		c.content, c.operations, c.failures = b.Digests.ChainDetails(fc, managers)
+		c.digest = b.Digests.Join([]result.Digest{c.content}, c.operations...)
 	})
 	return c
 }
 
-func (c *decodedChain) addManager(m *hcmv3.HttpConnectionManager, f *listenerv3.Filter, fc *listenerv3.FilterChain) {
-	if hosts := m.GetRouteConfig().GetVirtualHosts(); len(hosts) > 0 && len(hosts[0].GetRoutes()) > 0 {
-		c.sites = append(c.sites, siteOf(m, f))
+func (c *decodedChain) addManager(m *hcmv3.HttpConnectionManager, f *listenerv3.Filter) {
+	site := inboundSite{outer: []int{len(f.GetTypedConfig().GetValue()), proto.Size(f.GetTypedConfig()), proto.Size(f)}}
+	if tag := tracingSite(m); tag != nil {
+		site.tag = *tag
+		site.tag.sizes = []int{proto.Size(m.Tracing)}
+		tag.sizes = slices.Concat(site.tag.sizes, site.outer, []int{c.bytes})
+		c.tagSites = append(c.tagSites, *tag)
 	}
-	if site := tracingSite(m); site != nil {
-		site.sizes = []int{proto.Size(m.Tracing), proto.Size(m), proto.Size(f.GetTypedConfig()), proto.Size(f), proto.Size(fc)}
-		c.tagSites = append(c.tagSites, *site)
+	if hosts := m.GetRouteConfig().GetVirtualHosts(); len(hosts) > 0 && len(hosts[0].GetRoutes()) > 0 {
+		route := hosts[0].GetRoutes()[0]
+		site.operation = []int{proto.Size(route.GetDecorator()), proto.Size(route), proto.Size(hosts[0]), proto.Size(m.GetRouteConfig())}
+		c.sites = append(c.sites, site)
 	}
 	inline := envoy.RouteConfigurationObjects(m.GetRouteConfig()) // the listener's size accounts for the routes themselves
 	c.objects.Add(result.EnvoyObjects{LuaScripts: inline.LuaScripts, LuaBytes: inline.LuaBytes})
@@ -73,30 +86,38 @@ func (c *decodedChain) addManager(m *hcmv3.HttpConnectionManager, f *listenerv3.
 	}
 }
 
+type chainSummary = chainparts.Summary[*decodedChain]
+
 // decodedListener combines the decoded chains of a listener.
 type decodedListener struct {
 	parts      []result.Part
+	chains     []chainSummary // in the order of parts
 	tagSites   []tagSite
 	extensions []string // sorted
 	objects    result.EnvoyObjects
 }
 
 func (b *Builder) decodeListener(l *listenerv3.Listener, origins chainOrigins) (out decodedListener) {
-	decoded := map[*listenerv3.FilterChain]*decodedChain{}
-	parts, chains := envoy.ListenerChainsFunc(l, origins, func(fc *listenerv3.FilterChain) []string {
+	out.chains = chainparts.Sorted(l, func(fc *listenerv3.FilterChain) chainSummary {
 		c := b.decode(fc)
-		decoded[fc] = c
 		out.tagSites = append(out.tagSites, c.tagSites...)
 		out.extensions = append(out.extensions, c.extensions...)
-		return c.targets
+		summary := chainSummary{Chain: fc, Match: c.match, Targets: c.targets, Details: c}
+		if l.GetName() == envoy.MainInternal {
+			summary.Match = new(envoy.PartMatch(l, fc))
+		}
+		return summary
 	})
-	for i, fc := range chains {
-		c := decoded[fc]
-		parts[i].Digest = b.Digests.Join([]result.Digest{c.content}, c.operations...)
-		parts[i].Fails = c.failures
+	out.parts = slices.Grow(out.parts, len(out.chains))
+	for _, summary := range out.chains {
+		c := summary.Details
+		origin := origins[summary.Chain]
+		out.parts = append(out.parts, result.Part{
+			Match: summary.Match, To: c.targets, By: origin.By, Service: origin.Service,
+			Bytes: int64(c.bytes), Digest: c.digest, Fails: c.failures,
+		})
 		out.objects.Add(b.objectsOf(c))
 	}
-	out.parts = parts
 	slices.Sort(out.extensions)
 	out.extensions = slices.Compact(out.extensions)
 	return out

@@ -7,8 +7,6 @@ import (
 	"strings"
 
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
-	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
-	"google.golang.org/protobuf/proto"
 	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
@@ -140,34 +138,16 @@ func (in *inboundBuilder) buildShape(patches *patch.Set) *inboundShape {
 		shape.growth = in.patcher.Contributions(l.GetName(), shape.bytes)
 	}
 	shape.tags.conventional = in.filters.ConventionalNames(in.p, filter.Inbound)
-	decoded := map[*listenerv3.FilterChain]*decodedChain{}
-	parts, chains := envoy.ListenerChainsFunc(l, origins, func(fc *listenerv3.FilterChain) []string {
-		decoded[fc] = in.decode(fc)
-		return decoded[fc].targets
-	})
-	for i, fc := range chains {
-		c := inboundChain{decodedChain: decoded[fc], part: parts[i], port: -1}
-		if port, ok := ports[fc]; ok {
-			c.port = port
+	decoded := in.decodeListener(l, origins)
+	shape.discovered = decoded.extensions
+	shape.chains = make([]inboundChain, len(decoded.chains))
+	for i, summary := range decoded.chains {
+		shape.chains[i] = inboundChain{decodedChain: summary.Details, part: decoded.parts[i], port: -1}
+		if port, ok := ports[summary.Chain]; ok {
+			shape.chains[i].port = port
 		}
-		c.part.Fails = c.failures
-		shape.chains = append(shape.chains, c)
-		shape.discovered = append(shape.discovered, c.extensions...)
 	}
-	shape.discovered = envoy.SortedSet(shape.discovered)
 	return shape
-}
-
-func siteOf(m *hcmv3.HttpConnectionManager, f *listenerv3.Filter) inboundSite {
-	site := inboundSite{outer: []int{proto.Size(m), proto.Size(f.GetTypedConfig()), proto.Size(f)}}
-	if t := tracingSite(m); t != nil {
-		site.tag = tagSite{sizes: []int{proto.Size(m.Tracing)}, provider: t.provider, tags: t.tags}
-	}
-	routes := m.GetRouteConfig()
-	host := routes.GetVirtualHosts()[0]
-	route := host.GetRoutes()[0]
-	site.operation = []int{proto.Size(route.GetDecorator()), proto.Size(route), proto.Size(host), proto.Size(routes)}
-	return site
 }
 
 // operations are the sizes of the fields that name a port's host.

@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/xds/cluster"
 	"github.com/mesh-audit/mesh-audit/audit/xds/filter"
 	"github.com/mesh-audit/mesh-audit/audit/xds/patch"
+	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
 )
 
 // Outbound are the listeners that all sidecars of a scope share:
@@ -129,7 +130,7 @@ func (o *outboundBuilder) addEgress(e *scope.EgressListener) {
 	bind := o.egressBinding(e.Spec)
 	var routes []*mesh.VirtualService
 	for _, vs := range e.VirtualServices {
-		if len(vs.Spec.GetTcp())+len(vs.Spec.GetTls()) > 0 {
+		if routespec.RoutesConnections(vs.Spec) {
 			routes = append(routes, vs)
 		}
 	}

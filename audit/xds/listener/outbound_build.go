@@ -95,7 +95,7 @@ func (o *outboundBuilder) message(e *listenerEntry, fallThrough []*listenerv3.Fi
 		l.BindToPort = wrapperspb.Bool(false)
 	}
 	o.inspect(l, e.chains)
-	origins := map[*listenerv3.FilterChain]envoy.Origin{}
+	origins := make(chainOrigins, len(e.chains))
 	extensions := o.filters.NetworkExtensions(o.p, filter.Outbound, port)
 	for _, c := range e.chains {
 		if shared := o.sharedChain(c, port); shared != nil {

@@ -5,7 +5,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 
 	networking "istio.io/api/networking/v1alpha3"
 
@@ -140,23 +139,29 @@ func notIn(namespace, root string) int {
 
 // intern collects the patches of the selected filters that match the proxy.
 func (x *patchIndex) intern(selected []*indexedFilter, p *mesh.Proxy) *Set {
-	var key strings.Builder
-	out := &Set{byApplyTo: map[networking.EnvoyFilter_ApplyTo][]*Patch{}}
+	key := make([]byte, 0, 64)
+	matching := make([]*Patch, 0, 16)
 	for _, f := range selected {
-		key.WriteString(strconv.Itoa(f.pos) + ":")
-		out.Filters = append(out.Filters, f.EnvoyFilter)
+		key = append(strconv.AppendInt(key, int64(f.pos), 10), ':')
 		for i, patch := range f.patches {
 			if !f.never[i] && proxyMatches(patch.Match.GetProxy(), f.version[i], p) {
-				key.WriteString(strconv.Itoa(i) + ",")
-				out.byApplyTo[patch.ApplyTo] = append(out.byApplyTo[patch.ApplyTo], patch)
+				key = append(strconv.AppendInt(key, int64(i), 10), ',')
+				matching = append(matching, patch)
 			}
 		}
-		key.WriteByte(';')
+		key = append(key, ';')
 	}
-	if known := x.distinct[key.String()]; known != nil {
+	if known := x.distinct[string(key)]; known != nil {
 		return known
 	}
-	x.distinct[key.String()] = out
+	out := &Set{byApplyTo: map[networking.EnvoyFilter_ApplyTo][]*Patch{}}
+	for _, f := range selected {
+		out.Filters = append(out.Filters, f.EnvoyFilter)
+	}
+	for _, patch := range matching {
+		out.byApplyTo[patch.ApplyTo] = append(out.byApplyTo[patch.ApplyTo], patch)
+	}
+	x.distinct[string(key)] = out
 	return out
 }
 

@@ -13,12 +13,12 @@ import (
 
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/durationpb"
 	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
+	"github.com/mesh-audit/mesh-audit/internal/shared/protofields"
 )
 
 // Problem is a reason for Envoy to reject a resource.
@@ -65,7 +65,7 @@ type Checker struct {
 	buffer    []byte
 	patches   map[*networking.EnvoyFilter_EnvoyConfigObjectPatch]bool
 	resources map[proto.Message]findings
-	chains    map[*listenerv3.FilterChain]findings
+	parts     map[proto.Message]findings // see inspectOnce
 
 	subscribers map[*listenerv3.Listener]map[string]filter
 }
@@ -77,12 +77,21 @@ type findings struct {
 	violatesAPI bool
 }
 
+// ShareWith makes the checker reuse the results of another. Problems still covers only its own resources.
+func (c *Checker) ShareWith(other *Checker) {
+	if other.parts == nil {
+		other.parts = map[proto.Message]findings{}
+	}
+	c.parts = other.parts
+}
+
 // Check returns the first problem in a resource, or nil. version is the minor version of Envoy, or 0.
 // hasCluster reports whether the proxy receives an outbound cluster.
 func (c *Checker) Check(resource proto.Message, version int, hasCluster func(name string) bool) *Problem {
 	f := c.findingsOf(resource)
+	f.problem = f.problem.In(version)
 	// Clusters with other names may be defined in the bootstrap configuration.
-	if f.problem = f.problem.In(version); f.problem == nil && strings.HasPrefix(f.collector, "outbound|") && !hasCluster(f.collector) {
+	if f.problem == nil && strings.HasPrefix(f.collector, "outbound|") && !hasCluster(f.collector) {
 		return &Problem{Text: "the tracing provider's cluster " + f.collector + " is missing", MissingCluster: f.collector}
 	}
 	return f.problem
@@ -97,7 +106,7 @@ func (c *Checker) findingsOf(resource proto.Message) findings {
 	}
 	f, known := c.resources[resource]
 	if !known {
-		f = c.inspectResource(resource)
+		f = c.inspectOnce(resource, c.inspectResource)
 		c.resources[resource] = f
 	}
 	return f
@@ -114,7 +123,7 @@ func (c *Checker) Problems() (problems []*Problem) {
 }
 
 func (c *Checker) inspect(m proto.Message) (f findings) {
-	c.visit(m.ProtoReflect(), &f)
+	c.visit(m, &f)
 	f.addViolation(m)
 	return f
 }
@@ -147,35 +156,20 @@ func rootCause(err error) error {
 
 // visit applies the load-time rules to m and to every message in it. Fields have no fixed order, so the
 // alphabetically first problem is kept.
-func (c *Checker) visit(m protoreflect.Message, f *findings) {
-	if extension, ok := m.Interface().(*anypb.Any); ok {
+func (c *Checker) visit(m proto.Message, f *findings) {
+	if extension, ok := m.(*anypb.Any); ok {
 		f.merge(c.extension(extension))
 		return
 	}
 	// Envoy checks every duration in a resource (validateDurationFields in source/common/protobuf/utility.cc).
-	if d, ok := m.Interface().(*durationpb.Duration); ok && (d.GetSeconds() < 0 || d.GetNanos() < 0) {
+	if d, ok := m.(*durationpb.Duration); ok && (d.GetSeconds() < 0 || d.GetNanos() < 0) {
 		f.merge(findings{problem: problemf("", "the duration %s is negative", d.AsDuration())})
 	}
-	if m.Descriptor().ParentFile().Package() == "google.protobuf" {
+	if m.ProtoReflect().Descriptor().ParentFile().Package() == "google.protobuf" {
 		return
 	}
-	f.merge(findings{problem: loadTimeProblem(m.Interface()), collector: requiredCollector(m.Interface())})
-	m.Range(func(field protoreflect.FieldDescriptor, v protoreflect.Value) bool {
-		switch {
-		case field.Message() == nil, field.IsMap() && field.MapValue().Message() == nil:
-		case field.IsMap():
-			for _, item := range v.Map().Range {
-				c.visit(item.Message(), f)
-			}
-		case field.IsList():
-			for i := range v.List().Len() {
-				c.visit(v.List().Get(i).Message(), f)
-			}
-		default:
-			c.visit(v.Message(), f)
-		}
-		return true
-	})
+	f.merge(findings{problem: loadTimeProblem(m), collector: requiredCollector(m)})
+	protofields.EachChild(m, func(child proto.Message) { c.visit(child, f) })
 }
 
 func (f *findings) merge(other findings) {

@@ -3,6 +3,8 @@ package envoycheck
 import (
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/protofields"
 )
 
 func (c *Checker) inspectResource(resource proto.Message) (f findings) {
@@ -21,37 +23,31 @@ func (c *Checker) inspectResource(resource proto.Message) (f findings) {
 // inspectByChain checks each filter chain once. Inbound listeners share most of their chains, and so do the TLS listeners
 // of namespaces with private hosts.
 func (c *Checker) inspectByChain(listener *listenerv3.Listener) findings {
-	if c.chains == nil {
-		c.chains = map[*listenerv3.FilterChain]findings{}
-	}
-	f := c.inspectPart(withoutChains(listener))
+	f := c.inspectPart(protofields.Without(listener, "filter_chains"))
 	f.merge(findings{problem: checkChainMatches(listener)})
 	for _, chain := range listener.GetFilterChains() {
-		own, known := c.chains[chain]
-		if !known {
-			own = c.inspectPart(chain)
-			c.chains[chain] = own
-		}
-		f.merge(own)
+		f.merge(c.inspectOnce(chain, c.inspectPart))
 	}
 	return f
 }
 
-// withoutChains returns a shallow copy that has only the default filter chain.
-func withoutChains(listener *listenerv3.Listener) proto.Message {
-	rest := listener.ProtoReflect().New()
-	for field, value := range listener.ProtoReflect().Range {
-		if field.Name() != "filter_chains" {
-			rest.Set(field, value)
-		}
+// inspectOnce caches the findings for a resource or a filter chain by its address.
+func (c *Checker) inspectOnce(m proto.Message, inspect func(proto.Message) findings) findings {
+	if c.parts == nil {
+		c.parts = map[proto.Message]findings{}
 	}
-	return rest.Interface()
+	f, known := c.parts[m]
+	if !known {
+		f = inspect(m)
+		c.parts[m] = f
+	}
+	return f
 }
 
 // inspectPart does not describe a violation of the API, because only the first one in the complete resource is reported.
 func (c *Checker) inspectPart(m proto.Message) findings {
 	inspect := func() (f findings) {
-		c.visit(m.ProtoReflect(), &f)
+		c.visit(m, &f)
 		f.violatesAPI = violation(m) != nil
 		return f
 	}

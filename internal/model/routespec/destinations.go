@@ -28,3 +28,8 @@ func appendDestinations[T target](all []*networking.Destination, targets []T) []
 	}
 	return all
 }
+
+// RoutesConnections reports whether a VirtualService has TCP or TLS routes, which become filter chains of listeners.
+func RoutesConnections(spec *networking.VirtualService) bool {
+	return len(spec.GetTcp())+len(spec.GetTls()) > 0
+}

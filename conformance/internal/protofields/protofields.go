@@ -1,0 +1,1 @@
+../../../internal/shared/protofields/protofields.go
