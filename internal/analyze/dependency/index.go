@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 
+	"hash/maphash"
+
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
@@ -104,29 +106,42 @@ func (x *Index) pick(positions []int) []Record {
 }
 
 func (x *Index) collect() *records {
-	all := slices.Concat(x.addresses(), x.findNamed(true), x.systemRecords(), x.providers())
+	all := appendPointers(nil, x.addresses(), x.findNamed(true), x.systemRecords(), x.providers())
 	for _, o := range x.Observations() {
-		all = append(all, o.Records...)
+		all = appendPointers(all, o.Records)
 	}
 	for _, view := range x.mesh.Views {
 		h, w := x.Hosts(view), x.workloads()
-		all = slices.Concat(all, h.proxyRecords(w), h.gatewayRecords(), h.namespaceRecords(), h.policyRecords(w))
+		all = appendPointers(all, h.proxyRecords(w), h.gatewayRecords(), h.namespaceRecords(), h.policyRecords(w))
 	}
 	slices.SortStableFunc(all, strongestFirst)
-	out := &records{all: all[:0], byHost: map[string][]int{}, byApplication: map[Client][]int{}}
-	seen := map[Record]bool{} // several revisions of istiod read the same resources
-	for _, r := range all {
+	out := &records{all: slices.Grow([]Record(nil), len(all)), byHost: map[string][]int{}, byApplication: map[Client][]int{}}
+	seed := maphash.MakeSeed()
+	byHash := make(map[uint64][]int, len(all))
+	for _, original := range all {
+		r := *original
 		r.Name = cmp.Or(r.Name, r.Host)
-		if seen[r] {
-			continue
+		hash := maphash.Comparable(seed, r)
+		if slices.ContainsFunc(byHash[hash], func(i int) bool { return out.all[i] == r }) {
+			continue // several revisions of istiod read the same resources
 		}
-		seen[r] = true
+		byHash[hash] = append(byHash[hash], len(out.all))
 		application := x.workloads().applicationOf(r.Client)
 		out.byHost[r.Host] = append(out.byHost[r.Host], len(out.all))
 		out.byApplication[application] = append(out.byApplication[application], len(out.all))
 		out.all = append(out.all, r)
 	}
 	return out
+}
+
+// appendPointers avoids copying records, which have hundreds of bytes each.
+func appendPointers(pointers []*Record, lists ...[]Record) []*Record {
+	for _, list := range lists {
+		for i := range list {
+			pointers = append(pointers, &list[i])
+		}
+	}
+	return pointers
 }
 
 // forHosts returns a copy of a record for each host.
@@ -136,4 +151,14 @@ func forHosts(r Record, hosts ...string) (list []Record) {
 		list = append(list, r)
 	}
 	return list
+}
+
+// WithTraffic returns an index of the same mesh with other traffic data. It shares the parts that depend only on the mesh.
+func (x *Index) WithTraffic(seen *traffic.Seen) *Index {
+	other := New(x.mesh, seen)
+	other.names = x.names
+	other.hosts = x.hosts
+	other.workloads = x.workloads
+	other.addresses = x.addresses
+	return other
 }

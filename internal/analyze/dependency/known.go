@@ -35,7 +35,7 @@ func (x *Index) Needs(c Client, host string, port int) (Record, bool) {
 // KnownClients lists the clients of some records, each once, with the most direct evidence first.
 func KnownClients(records []Record) (clients []result.KnownClient) {
 	seen := map[Client]bool{}
-	for _, r := range slices.SortedStableFunc(slices.Values(records), strongestFirst) {
+	for _, r := range slices.SortedStableFunc(slices.Values(records), func(a, b Record) int { return strongestFirst(&a, &b) }) {
 		if !seen[r.Client] {
 			seen[r.Client] = true
 			clients = append(clients, r.KnownClient())

@@ -83,17 +83,23 @@ func (w *workload) usesUnreadConfigMap(snap *snapshot.Snapshot) bool {
 	return slices.ContainsFunc(w.specs, func(spec podSpec) bool { return livecluster.LacksConfigMapOf(snap, w.Namespace, spec.Mentions) })
 }
 
+// namedPointers is like Named, but its records are read-only.
+func (x *Index) namedPointers() []*Record {
+	return slices.DeleteFunc(appendPointers(nil, x.addresses()), func(r *Record) bool { return r.Weak })
+}
+
 // findNamed returns the records either for the addresses, or for the other words, in the configuration of applications.
-func (x *Index) findNamed(words bool) (list []Record) {
+func (x *Index) findNamed(words bool) []Record {
 	if len(x.mesh.Views) == 0 {
 		return nil
 	}
+	var byAddress [][]Record
 	x.visitNamed(func(r Record, a snapshot.Address) {
 		if a.Weak == words {
-			list = append(list, x.recordsFor(r, a)...)
+			byAddress = append(byAddress, x.recordsFor(r, a))
 		}
 	})
-	return list
+	return slices.Concat(byAddress...)
 }
 
 // visitNamed visits each address and word in the configuration of applications, with a record that has no host yet.

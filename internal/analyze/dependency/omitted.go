@@ -23,16 +23,16 @@ type SidecarCheck struct {
 	index    *Index
 	network  *dataplane.Network // see needsImport; nil until it is needed
 	unscoped map[*mesh.View]*scope.Scoper
-	used     map[Client][]Record // observed hosts first
-	absent   map[string][]Client // the observed clients that are not in the input, by namespace
-	answered map[Client]bool     // the metrics show responses to the client's passthrough traffic without a host
+	used     map[Client][]*Record // observed hosts first
+	absent   map[string][]Client  // the observed clients that are not in the input, by namespace
+	answered map[Client]bool      // the metrics show responses to the client's passthrough traffic without a host
 }
 
 // NewSidecarCheck prepares the check for the clients of some observations, and for all hosts that workloads name or proxies need.
 func (x *Index) NewSidecarCheck(observations []Observation) *SidecarCheck {
 	c := &SidecarCheck{
 		index: x, unscoped: map[*mesh.View]*scope.Scoper{},
-		used: map[Client][]Record{}, absent: map[string][]Client{}, answered: map[Client]bool{},
+		used: map[Client][]*Record{}, absent: map[string][]Client{}, answered: map[Client]bool{},
 	}
 	for _, o := range observations {
 		if o.Answered && !o.Logged && o.Host == ignore.Unknown {
@@ -40,7 +40,8 @@ func (x *Index) NewSidecarCheck(observations []Observation) *SidecarCheck {
 				c.answered[client] = true
 			}
 		}
-		for _, r := range o.Records {
+		for i := range o.Records {
+			r := &o.Records[i]
 			if r.Weak || r.Client.Name == "" {
 				continue
 			}
@@ -50,7 +51,7 @@ func (x *Index) NewSidecarCheck(observations []Observation) *SidecarCheck {
 			c.used[r.Client] = append(c.used[r.Client], r)
 		}
 	}
-	for _, r := range slices.Concat(x.Named(), x.providers()) {
+	for _, r := range appendPointers(x.namedPointers(), x.providers()) {
 		c.used[r.Client] = append(c.used[r.Client], r)
 	}
 	return c
@@ -76,8 +77,8 @@ func (c *SidecarCheck) Unscoped(proxy *mesh.Proxy) *scope.Scope {
 func (c *SidecarCheck) Omitted(client Client, proxy *mesh.Proxy, s *scope.Scope) (list []Omission) {
 	byHost := map[string][]Record{}
 	for _, r := range c.used[client] {
-		if c.Omits(s, proxy, r) {
-			byHost[r.Host] = append(byHost[r.Host], r)
+		if c.Omits(s, proxy, *r) {
+			byHost[r.Host] = append(byHost[r.Host], *r)
 		}
 	}
 	for _, host := range slices.Sorted(maps.Keys(byHost)) {

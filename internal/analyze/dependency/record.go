@@ -140,7 +140,7 @@ func (r Record) String() string {
 	return r.Client.String() + " " + text
 }
 
-func strongestFirst(a, b Record) int {
+func strongestFirst(a, b *Record) int {
 	switch {
 	case a.Weak == b.Weak:
 		return int(a.Kind - b.Kind)

@@ -29,11 +29,10 @@ func (w *Witnesses) findDeclared() *declaredHosts {
 		}
 	}
 	// The name of a removed host resolves only in the base.
-	kept := slices.DeleteFunc(w.base.Named(), func(r Record) bool { return !w.head.Keeps(r) })
-	all := slices.Concat(kept, w.head.Named(), w.head.peers(), w.head.providers())
+	kept := slices.DeleteFunc(w.base.namedPointers(), func(r *Record) bool { return !w.head.Keeps(*r) })
+	all := appendPointers(slices.Concat(kept, w.head.namedPointers()), w.head.peers(), w.head.providers())
 	declared := &declaredHosts{byHost: map[string][]declaration{}}
-	for i := range all {
-		r := &all[i]
+	for i, r := range all {
 		for _, id := range ids[r.Client] {
 			if r.AppliesTo(w.comparison.Clients[id]) {
 				declared.byHost[r.Host] = append(declared.byHost[r.Host], declaration{r, id, i >= len(kept)})
