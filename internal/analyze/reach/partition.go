@@ -15,9 +15,12 @@ type portFallbacks struct {
 	groups []Set       // the clients that treat them in the same way
 	keys   [][2]uint64 // by class; equal, in one mesh, for the same treatment
 
-	// The blocks, by class.profile, class.indexed and class.reference in the mesh of grouper.coarseSide
-	byProfile, byIndexed, byReference map[int][]*block
-	byNamespace                       map[string][]*block
+	// The blocks, by class.profile and class.indexed in the mesh of grouper.coarseSide
+	byProfile, byIndexed map[int][]*block
+	byNamespace          map[string][]*block
+	// byReference merges the blocks that have the same class.reference and the same keys. Most namespaces treat a public
+	// service alike, and visiting each of them for each destination would take quadratic time.
+	byReference map[int][]*block
 }
 
 // block has the classes that only their profile in the finer mesh distinguishes. If a change gives each workload a Sidecar,
@@ -109,25 +112,35 @@ func (g *grouper) specificParts(d *Destination, fallbacks *portFallbacks) (parts
 		return key
 	}
 	byKey := map[partKey]*Set{}
-	addBlocks := func(blocks []*block) {
-		for _, b := range blocks {
-			b.clients.addTo(setAt(byKey, blockKeyOf(b.class)))
-		}
-	}
-	addBlocks(fallbacks.byNamespace[d.Namespace])
 	var exceptions []int // the classes that know the destination in the finer mesh
-	addAll := func(sidedClasses Set, blocks map[int][]*block, members map[int][]int) {
+	blocksOf := func(sidedClasses Set, blocks map[int][]*block, members map[int][]int) (found []*block) {
 		for class := range sidedClasses.All {
 			if sideOf(class) == coarse {
-				addBlocks(blocks[class])
+				found = append(found, blocks[class]...)
 			} else {
 				exceptions = append(exceptions, members[class]...)
 			}
 		}
+		return found
 	}
-	addAll(knowing, fallbacks.byReference, g.sameReference)
-	addAll(varying, fallbacks.byIndexed, g.sameIndexed)
-	addAll(overriding, fallbacks.byProfile, g.sameProfile)
+	for _, b := range blocksOf(knowing, fallbacks.byReference, g.sameReference) {
+		key := partKey{treatment: fallbacks.keys[b.class]}
+		key.treatment[coarse] = g.index.treatmentKey(g.classes[b.class].reference[coarse], owners)
+		b.clients.addTo(setAt(byKey, key))
+	}
+	separate := blocksOf(varying, fallbacks.byIndexed, g.sameIndexed)
+	separate = append(separate, blocksOf(overriding, fallbacks.byProfile, g.sameProfile)...)
+	separate = append(separate, fallbacks.byNamespace[d.Namespace]...)
+	var moved Set
+	for _, b := range separate {
+		b.clients.addTo(&moved)
+	}
+	for _, part := range byKey {
+		part.removeAll(moved)
+	}
+	for _, b := range separate {
+		b.clients.addTo(setAt(byKey, blockKeyOf(b.class)))
+	}
 	for _, id := range exceptions {
 		c := g.classes[id]
 		key := blockKeyOf(id)
@@ -210,6 +223,7 @@ func (g *grouper) fallbacksFor(d *Destination) (*portFallbacks, error) {
 
 func (g *grouper) indexBlocks(fallbacks *portFallbacks) {
 	blocks := map[blockKey]*block{}
+	merged := map[blockKey]*block{}
 	for id, c := range g.classes {
 		key := blockKey{c.profile[g.coarseSide()], fallbacks.keys[id], c.namespaces}
 		b := blocks[key]
@@ -219,14 +233,21 @@ func (g *grouper) indexBlocks(fallbacks *portFallbacks) {
 			fallbacks.byProfile[key.profile] = append(fallbacks.byProfile[key.profile], b)
 			indexed := c.indexed[g.coarseSide()]
 			fallbacks.byIndexed[indexed] = append(fallbacks.byIndexed[indexed], b)
-			reference := c.reference[g.coarseSide()]
-			fallbacks.byReference[reference] = append(fallbacks.byReference[reference], b)
 			for _, namespace := range slices.Compact(key.namespaces[:]) {
 				fallbacks.byNamespace[namespace] = append(fallbacks.byNamespace[namespace], b)
 			}
 		}
+		reference := c.reference[g.coarseSide()]
+		mergedKey := blockKey{profile: reference, fallbacks: key.fallbacks}
+		all := merged[mergedKey]
+		if all == nil {
+			all = &block{class: id}
+			merged[mergedKey] = all
+			fallbacks.byReference[reference] = append(fallbacks.byReference[reference], all)
+		}
 		for _, client := range c.clients {
 			b.clients.add(client)
+			all.clients.add(client)
 		}
 	}
 }
