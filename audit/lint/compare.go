@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit"
-	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
@@ -46,8 +45,7 @@ func Start(base, head *audit.Computation, o Options) (finish func(d *result.Diff
 
 // runPasses runs the rules on the base and the head. It skips the checks that cannot affect the comparison.
 func runPasses(base, head *audit.Computation, edited edits.List, o *Options) [2]*Pass {
-	o.analyzer = cmp.Or(o.Analyzer, calls.NewAnalyzer())
-	before, after := newPass(base, o), newPass(head, o)
+	before, after := newPasses(base, head, o)
 	if f := newFocus(before, after, edited); f != nil {
 		before.focus, after.focus = f, f
 		after.baseInput = base.Mesh().Snapshot
@@ -55,14 +53,22 @@ func runPasses(base, head *audit.Computation, edited edits.List, o *Options) [2]
 		if after.runAll(o.Rules); f.suffices(before, after) {
 			return [2]*Pass{before, after}
 		}
-		before, after = newPass(base, o), newPass(head, o)
+		before, after = newPasses(base, head, o)
 	}
-	o.analyzer = o.Analyzer
 	after.baseInput = base.Mesh().Snapshot
 	after.baseMesh = base.Mesh() // a change that has a focus moves no workload
 	after.baseNetwork = sync.OnceValue(func() *dataplane.Network { return dataplane.FromAudit(base.Mesh(), base.Audit) })
 	after.baseTraffic = o.Traffic
 	return [2]*Pass{before.runAndRelease(o), after.runAndRelease(o)}
+}
+
+func newPasses(base, head *audit.Computation, o *Options) (before, after *Pass) {
+	before = newPass(base, o)
+	after = newPass(head, o)
+	network := before.Ways.Network()
+	network.Analyzer = cmp.Or(o.Analyzer, network.Analyzer)
+	after.Ways.Network().ShareCaches(network)
+	return before, after
 }
 
 // runAndRelease runs the rules and returns a pass with only the results, so that the indexes can be freed while diff still traces requests.

@@ -134,7 +134,7 @@ func (f *focus) addSurroundings(p *Pass, listed map[snapshot.Key]bool) {
 // routesByHost is false for delegation, and for TCP and TLS routes, which compete for a port regardless of their hosts.
 func routesByHost(spec *networking.VirtualService) bool {
 	delegates := slices.ContainsFunc(spec.GetHttp(), func(r *networking.HTTPRoute) bool { return r.GetDelegate() != nil })
-	return !delegates && len(spec.GetHosts()) > 0 && len(spec.GetTcp())+len(spec.GetTls()) == 0
+	return !delegates && len(spec.GetHosts()) > 0 && !routespec.RoutesConnections(spec)
 }
 
 // routesByAddress reports whether the TCP and TLS routes of a VirtualService are only in the listeners for its Services' cluster IPs.

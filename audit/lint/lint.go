@@ -44,7 +44,6 @@ type Options struct {
 	Progress func(done, total int)
 
 	witnesses map[witnessKey]calls.Call // see Pass.witnessesOfDeadEnds; can be nil
-	analyzer  *calls.Analyzer           // for the two sides of a diff, which share most messages; can be nil
 	base      *audit.Computation        // of a diff, which meshes with a suggested fix can reuse; can be nil
 }
 
@@ -112,7 +111,7 @@ func firstOfEachRule(findings []*finding, limit int) (first []*finding) {
 
 // again are the options of further runs on edited meshes.
 func (o Options) again() *Options {
-	o.Severities, o.Known, o.Progress, o.analyzer = nil, nil, nil, nil
+	o.Severities, o.Known, o.Progress = nil, nil, nil
 	return &o
 }
 

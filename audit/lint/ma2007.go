@@ -79,9 +79,12 @@ func (e *egressLines) check(s *sidecarConfig, field, line string, hosts []string
 func (e *egressLines) matches(namespace, host string, port int) bool {
 	covers := func(name string) bool { return hostname.Overlap(name, host) }
 	return slices.ContainsFunc(e.view.Services, func(s *mesh.Service) bool {
+		if namespace != "*" && s.Namespace != namespace {
+			return false
+		}
 		// An ExternalName alias is imported through the namespace of its target (SC-13).
 		named := covers(s.Host) || slices.ContainsFunc(s.Aliases, func(a mesh.AliasName) bool { return covers(a.Host) })
-		return (namespace == "*" || s.Namespace == namespace) && named && (port == 0 || s.Port(port) != nil)
+		return named && (port == 0 || s.Port(port) != nil)
 	}) || slices.ContainsFunc(e.view.VirtualServices, func(vs *mesh.VirtualService) bool {
 		return (namespace == "*" || vs.Namespace == namespace) && slices.ContainsFunc(vs.Spec.GetHosts(), covers)
 	})

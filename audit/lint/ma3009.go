@@ -18,7 +18,8 @@ var httpOn443 = &Rule{
 	Run: func(p *Pass) {
 		for s, at := range p.scopes() {
 			l := named(s.Resources.LDS, "0.0.0.0_443")
-			if at.Kind != mesh.SidecarProxy || l == nil {
+			handlesHTTP := l != nil && len(envoy.RouteNames(l.Parts)) > 0
+			if at.Kind != mesh.SidecarProxy || !handlesHTTP {
 				continue
 			}
 			for i, svc := range p.plainOn443(at) {

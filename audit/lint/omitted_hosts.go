@@ -34,13 +34,7 @@ func (p *Pass) findOmittedHosts() (list []omittedHost) {
 		return nil
 	}
 	check := p.dependencies.NewSidecarCheck(p.dependencies.ObservationsOf(func(c dependency.Client) bool { return namespaces[c.Namespace] }))
-	scopers := map[*mesh.View]*scope.Scoper{}
-	scopeOf := func(proxy *mesh.Proxy) *scope.Scope {
-		if scopers[proxy.View] == nil {
-			scopers[proxy.View] = scope.NewScoper(proxy.View, scope.NewRecorder())
-		}
-		return scopers[proxy.View].For(proxy)
-	}
+	scopeOf := func(proxy *mesh.Proxy) *scope.Scope { return p.scoper(proxy.View).For(proxy) }
 	absent := map[string][]dependency.AbsentOmission{} // by namespace; those that are not reported yet
 	for namespace := range namespaces {
 		absent[namespace] = check.OmittedFromAbsent(namespace, scopeOf)

@@ -107,9 +107,6 @@ func newPass(c *audit.Computation, o *Options) *Pass {
 	p.whole = sync.OnceValue(p.allClustersWhole)
 	p.Ways = follow.FromAudit(p.Mesh, p.Audit)
 	p.Ways.Network().UseValidator(o.Validator)
-	if o.analyzer != nil {
-		p.Ways.Network().Analyzer = o.analyzer
-	}
 	p.gaps = injector.ResolveGaps(p.Audit.Gaps, p.Mesh)
 	p.ambient, p.toTLSPorts = sync.OnceValue(p.indexAmbient), sync.OnceValue(p.findTLSPorts)
 	p.identities = sync.OnceValue(p.indexIdentities)

@@ -172,7 +172,7 @@ func analyze(ctx context.Context, base, head Side, compared func() *result.Diff,
 	a.policiesUnread = base.Mesh.Snapshot.AnyNetworkPoliciesUnread() || head.Mesh.Snapshot.AnyNetworkPoliciesUnread()
 	a.networks = [2]*dataplane.Network{a.newNetwork(base.Mesh, base.Audit), a.newNetwork(head.Mesh, head.Audit)}
 	a.networks[reach.Base].Analyzer = cmp.Or(o.Analyzer, a.networks[reach.Base].Analyzer)
-	a.networks[reach.Head].Analyzer = a.networks[reach.Base].Analyzer // the audits can share messages
+	a.networks[reach.Head].ShareCaches(a.networks[reach.Base])
 	a.diff = sync.OnceValue(func() *result.Diff {
 		d := compared()
 		if d.Gaps = injector.ResolveGaps(d.Gaps, base.Mesh, head.Mesh); a.policiesUnread {

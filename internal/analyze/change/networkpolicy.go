@@ -81,7 +81,7 @@ func (a *Analysis) checkSkippedPolicies(ctx context.Context, sides [2]Side, egre
 	trial := *a
 	for i, side := range sides {
 		trial.networks[i] = dataplane.FromAudit(side.Mesh, side.Audit)
-		trial.networks[i].Analyzer = a.networks[reach.Base].Analyzer
+		trial.networks[i].ShareCaches(a.networks[reach.Base])
 		trial.networks[i].IgnoreStartup()
 		trial.networks[i].FilterNetworkPolicies(func(namespace string, isEgress bool) bool {
 			return isEgress == egress && !a.enforcesPolicies(namespace, isEgress)

@@ -92,7 +92,7 @@ func (a *Analysis) addRestarts(ctx context.Context, base, head *snapshot.Snapsho
 
 // addPhase adds the findings that another state of the head mesh has in addition.
 func (a *Analysis) addPhase(ctx context.Context, network *dataplane.Network, name string, options reach.Options) error {
-	network.Analyzer = a.networks[reach.Head].Analyzer
+	network.ShareCaches(a.networks[reach.Head])
 	a.dependsOnReadiness = true // tryWithEndpoints does not repeat the phases
 	findings, gaps, err := a.compare(ctx, network, withCauses, "tracing requests "+name, options)
 	for _, g := range gaps {

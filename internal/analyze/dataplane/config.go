@@ -23,10 +23,10 @@ type configCache struct {
 	scopes map[string]*result.Scope // by ID
 
 	builders map[*mesh.View]*configBuilder
-	envoys   map[any]*calls.Proxy                                 // by the key from source
+	envoys   map[any]*lazyEnvoy                                   // by the key from source
 	fixed    map[xdslist.Key[*result.Resource]][]*result.Resource // the clusters of a list that belong to no service
 	names    map[nameQuery][]calls.Endpoint
-	messages messageLists
+	messages *messageLists
 
 	fixedSegments xdslist.Segments[*result.Resource, []*result.Resource]
 
@@ -44,7 +44,8 @@ type workloadKey struct {
 }
 
 func newConfigCache(audit *result.Audit) configCache {
-	c := configCache{builders: map[*mesh.View]*configBuilder{}, envoys: map[any]*calls.Proxy{}, names: map[nameQuery][]calls.Endpoint{}}
+	c := configCache{builders: map[*mesh.View]*configBuilder{}, envoys: map[any]*lazyEnvoy{}, names: map[nameQuery][]calls.Endpoint{}}
+	c.messages = &messageLists{}
 	if audit == nil || len(audit.Scopes) == 0 || len(messages[*clusterv3.Cluster](audit.Scopes[0].Resources.CDS)) == 0 {
 		return c
 	}
@@ -140,14 +141,36 @@ func (n *Network) Envoy(pod *Pod, via calls.Via) *calls.Proxy {
 		source = n.configs.built // the audit has the earlier endpoints
 	}
 	key, load := source(pod.proxy, inbound)
-	if n.configs.envoys[key] == nil {
-		resources := load()
-		toCheck := func(risk Risk) calls.Messages { return n.configs.messages.toCheck(resources, risk) }
-		n.configs.envoys[key] = n.loadEnvoy(pod.proxy, n.configs.messages.all(resources), toCheck)
-		n.configs.envoys[key].ClusterDigest = clusterDigests(resources.CDS, resources.EDS)
-	}
-	*cached = n.configs.envoys[key]
+	*cached = n.lazyEnvoyOf(pod.proxy, key, load).config()
 	return *cached
+}
+
+// lazyEnvoy is a configuration that can be checked without being loaded.
+type lazyEnvoy struct {
+	config     func() *calls.Proxy
+	rejections func() []*Rejection
+}
+
+// lazyEnvoyOf takes the results of configCache.source. Loading and checking each list the messages,
+// because keeping the lists would take memory for each namespace and service.
+func (n *Network) lazyEnvoyOf(proxy *mesh.Proxy, key any, load func() result.Resources) *lazyEnvoy {
+	if known := n.configs.envoys[key]; known != nil {
+		return known
+	}
+	resources := load()
+	e := &lazyEnvoy{}
+	e.rejections = n.checkLater(proxy, func(risk Risk) calls.Messages { return n.configs.messages.toCheck(resources, risk) })
+	e.config = sync.OnceValue(func() *calls.Proxy {
+		config := n.loadEnvoy(proxy, n.configs.messages.all(resources), e.rejections)
+		config.ClusterDigest = clusterDigests(resources.CDS, resources.EDS)
+		return config
+	})
+	n.configs.envoys[key] = e
+	return e
+}
+
+func (n *Network) checkLater(proxy *mesh.Proxy, toCheck func(Risk) calls.Messages) func() []*Rejection {
+	return sync.OnceValue(func() []*Rejection { return n.findRejections(proxy, toCheck) })
 }
 
 // EnvoyOf is like Envoy, for a proxy. A pod without a proxy has an empty configuration.
@@ -163,15 +186,14 @@ func (n *Network) SetEnvoy(proxy *mesh.Proxy, config *calls.Proxy) { n.PodOf(pro
 
 // NewEnvoy loads messages that were predicted for a proxy. They can be a part of its configuration.
 func (n *Network) NewEnvoy(proxy *mesh.Proxy, m calls.Messages) *calls.Proxy {
-	return n.loadEnvoy(proxy, m, func(Risk) calls.Messages { return m })
+	return n.loadEnvoy(proxy, m, n.checkLater(proxy, func(Risk) calls.Messages { return m }))
 }
 
-// loadEnvoy lists the messages again when it checks them. Keeping the lists would take memory for each namespace and service.
-func (n *Network) loadEnvoy(proxy *mesh.Proxy, m calls.Messages, toCheck func(Risk) calls.Messages) *calls.Proxy {
+func (n *Network) loadEnvoy(proxy *mesh.Proxy, m calls.Messages, rejections func() []*Rejection) *calls.Proxy {
 	config := n.Analyzer.Load(m)
 	config.Version = EnvoyVersion(proxy)
 	config.Deserted = func(cluster string) bool { return n.lacksEndpoints(proxy, cluster) }
-	n.rejections.byConfig[config] = sync.OnceValue(func() []*Rejection { return n.findRejections(proxy, toCheck) })
+	n.rejections.byConfig[config] = rejections
 	return config
 }
 

@@ -111,7 +111,11 @@ func NewImpact(base, head *Network, edited edits.List, namespaces ...string) *Im
 func (x *Impact) SparesAll() bool { return x != nil && x.none }
 
 func (n *Network) rejectsOutbound(pod *Pod) bool {
-	return n.RejectionRisk(pod.proxy) != Risk{} && len(n.rejectionsAt(pod, n.Envoy(pod, calls.Outbound))) > 0
+	if n.RejectionRisk(pod.proxy) == (Risk{}) {
+		return false
+	}
+	key, load := n.configs.source(pod.proxy, false)
+	return len(n.lazyEnvoyOf(pod.proxy, key, load).rejections())+len(n.undecodableAt(pod)) > 0
 }
 
 // customPolicies returns a test for the proxies that consult an external authorizer in any of the meshes.

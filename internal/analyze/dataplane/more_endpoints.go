@@ -33,9 +33,9 @@ func (n *Network) ReuseConfig(original *Network, isNeeded func(host string) bool
 	if isIndirect || edits.NoShortcuts || len(n.Mesh.Views) != len(original.Mesh.Views) {
 		return
 	}
-	n.Analyzer = original.Analyzer
 	n.inventory, n.meshInventory = original.inventory, original.meshInventory
 	n.configs = newConfigCache(original.configs.audit)
+	n.ShareCaches(original)
 	n.configs.reuse = &endpointReuse{original, n.hostsWithOtherEndpoints(original, isNeeded), map[reusedKey]*calls.Proxy{}}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/pushes"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
@@ -55,11 +56,12 @@ func newBaseline(current *audit.Computation, home *mesh.Cluster, seen *traffic.S
 		routeSets:    map[xdslist.Key[*mesh.VirtualService]]routeSet{},
 		routeIDs:     map[*mesh.VirtualService]int{},
 	}
+	waitForObservations := background.Start(b.dependencies.Observations)
 	b.base = b.newAuditedModel(current)
-	b.imports = b.dependencies.NewSidecarCheck(b.dependencies.Observations())
 	for _, view := range b.views {
 		b.indexes[view.Revision] = b.dependencies.Hosts(view)
 	}
+	b.imports = b.dependencies.NewSidecarCheck(waitForObservations())
 	return b
 }
 

@@ -26,6 +26,7 @@ func (b *baseline) newModel(m *mesh.Mesh) *model {
 	for _, view := range b.viewsIn(m) {
 		rec := scope.NewRecorder()
 		r := &revisionModel{scoper: scope.NewScoper(view, rec)}
+		r.scoper.OmitEgressReasons() // nothing reads them
 		r.builder = xds.New(view, r.scoper, rec)
 		r.builder.DigestContents()
 		out.revisions[view.Revision] = r

@@ -27,7 +27,8 @@ func (v *verifier) objections(changed *audit.Computation) (list []objection, err
 	}
 	seen := *v.traffic
 	seen.Attribute(v.current.Mesh(), changed.Mesh())
-	d, doubts, err := change.Preview(v.ctx, v.network, v.networkAfter(changed), &seen, v.counter("tracing other requests", "destinations"))
+	progress := v.counter("tracing other requests", "destinations")
+	d, doubts, err := change.Preview(v.ctx, v.network, v.networkAfter(changed), v.dependencies, &seen, progress)
 	if err != nil {
 		return nil, err
 	}

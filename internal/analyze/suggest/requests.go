@@ -44,7 +44,7 @@ func networkOf(c *audit.Computation) *dataplane.Network {
 func (v *verifier) networkAfter(changed *audit.Computation) *dataplane.Network {
 	if v.changedNetwork == nil || v.changedNetwork.Mesh != changed.Mesh() {
 		v.changedNetwork = networkOf(changed)
-		v.changedNetwork.Analyzer = v.network.Analyzer // the audits share their messages
+		v.changedNetwork.ShareCaches(v.network)
 	}
 	return v.changedNetwork
 }

@@ -95,7 +95,9 @@ func (o Options) compareAsIs(ctx context.Context, base, head *input.Mesh) (_ *re
 	if seen != nil && before.Mesh != nil && after.Mesh != nil {
 		seen.Attribute(before.Mesh, after.Mesh)
 	}
-	if seen != nil && !edits.NoShortcuts { // lint then runs after the comparison, so it can reuse the decoded messages
+	// With traffic, lint runs after the comparison, so it can reuse the decoded messages.
+	// With 4,000 services, that saves about 1% of the CPU time and 5% of the peak memory.
+	if seen != nil && !edits.NoShortcuts {
 		o.Lint.Analyzer = calls.NewAnalyzer()
 	}
 	findings := o.startLint(before.computed, after.computed)
