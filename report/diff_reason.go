@@ -43,14 +43,8 @@ func asGap(r result.DiffReason) result.Gap {
 	if r.Condition != "" {
 		g.Text = reason.Undecided(r.Condition, r.Text)
 	}
-	if !r.Decides || !r.Acceptable {
-		g.Text = acceptAdvice.ReplaceAllString(g.Text, "")
-	}
 	return withoutUneditedService(g)
 }
-
-// acceptAdvice matches the clause or sentence with which a message offers --accept. The message cannot know whether that helps.
-var acceptAdvice = regexp.MustCompile(`(,? and( then)?| or, if [^,.]*,|\. If [^,.]*,) (use|accept (it|the change) with) --accept REASON`)
 
 // messagesFrom returns the message of a reason, followed by the others that the headline counts with it.
 func (v *diffView) messagesFrom(first result.DiffReason) []result.Gap {

@@ -210,21 +210,3 @@ func TestEnvironmentsKeepTheirOwnCause(t *testing.T) {
 		}
 	}
 }
-
-func TestLimitationDoesNotOfferAccept(t *testing.T) {
-	for advice, want := range map[string]string{
-		"Check the change, and then accept it with --accept REASON.":             "Check the change.",
-		"Correct its name, or check its effect and use --accept REASON.":         "Correct its name, or check its effect.",
-		"Provide the Secret or, if something else does, use --accept REASON.":    "Provide the Secret.",
-		"Add the path. If it never ran, accept the change with --accept REASON.": "Add the path.",
-	} {
-		d := diffWith([]fact{{add: withGap(effect.Unknown("pod-field", editedWorkload, "A field changed. %s", advice))}})
-		d.Summary.Changed = 1
-		gate.Diff(d, nil)
-		var out strings.Builder
-		err := report.DiffMarkdown(&out, d)
-		if err != nil || !strings.Contains(out.String(), "**Next:** "+want+"\n") || strings.Contains(out.String(), "--accept") {
-			t.Errorf("want %q, got %v:\n%s", want, err, out.String())
-		}
-	}
-}

@@ -44,7 +44,7 @@ func (out *parsed) noteUnknownField(it *item, ref result.Ref, path string, isIst
 	}
 	part := render.Unanalyzed{
 		Object: ref, Subject: "The field " + path, Digest: source.Digest(ref.Kind, ref.Namespace, ref.Name, path, value), OnlyNew: true,
-		Reason: "This version of mesh-audit does not know the field. Correct its name, or check its effect and use --accept REASON.",
+		Reason: "This version of mesh-audit does not know the field. Correct its name, or check its effect.",
 	}
 	if !isIstio {
 		part.Namespace = ref.Namespace

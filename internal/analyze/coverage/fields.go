@@ -82,7 +82,7 @@ func (c *Comparison) checkField(object result.Ref, path, displayed, value string
 	switch row := effect.Of(path); row.Status {
 	case effect.NotAnalyzed:
 		gap := effect.Unknown("unanalyzed-field", object, "%s changed, and mesh-audit does not analyze this field. %s", displayed,
-			effect.Wording(strings.TrimSpace(row.Advice+" Check the change, and then accept it with --accept REASON.")))
+			effect.Wording(strings.TrimSpace(row.Advice+" Test the change in a cluster.")))
 		gap.Field = displayed
 		gap.Digest = effect.Digest(value)
 		c.gaps.Add(gap)

@@ -93,7 +93,7 @@ func (c *Comparison) checkProviderAnnotations(before, after *snapshot.Meta, isTr
 	unmodeled, unverifiable := edge.UntracedEdits(old, now, isTraced)
 	for _, name := range unmodeled {
 		gap := effect.Unknown("provider-annotation", after.Ref(), "Annotation %s changed, but mesh-audit does not model it. "+
-			"Check that clients can still reach the gateway, and then accept the change with --accept REASON.", name)
+			"Check that clients can still reach the gateway.", name)
 		gap.Field = fmt.Sprintf("metadata.annotations[%q]", name)
 		gap.Digest = fmt.Sprintf("%.4x", sha256.Sum256([]byte(now[name])))
 		if first := edge.FirstListenerEdit(old, now); first != "" && edge.Reads(name) {

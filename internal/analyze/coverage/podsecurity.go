@@ -12,7 +12,7 @@ func (c *Comparison) checkPodSecurity() {
 	for _, pod := range c.Head.Pods() {
 		if namespace, certain := c.Head.ForbidsIstioInit(pod); namespace != nil && !certain && c.Selects(pod) && c.Base.Pod(pod.Source()) != nil {
 			c.gaps.Block("pod-security", namespace.Ref(), "Pod Security level %s rejects pods with a sidecar, unless they use Istio's CNI plugin. "+
-				"Add Istio's installation with -f, or check the istiod chart's cni.enabled value and use --accept REASON.",
+				"Add Istio's installation with -f, or check that the istiod chart's cni.enabled value is true.",
 				namespace.Labels[dataplane.PodSecurityLabel])
 		}
 	}

@@ -20,8 +20,8 @@ func (c *Comparison) checkTLSSecrets() {
 			continue
 		}
 		gap := effect.Unknown("tls-secret-removed", lost.Object,
-			"No manifest provides TLS Secret %s after this change. Previously, %s provided the certificate. "+
-				"TLS handshakes fail once the Secret is missing or expired. Provide the Secret or, if something else does, use --accept REASON.",
+			"No manifest provides TLS Secret %s after this change. The certificate came from %s, and "+
+				"TLS handshakes fail once the Secret is missing or expired. Provide the Secret, or check that something else does.",
 			lost.Secret(), describe(lost.Source.Object))
 		if lost.Host != "" {
 			gap = effect.Unknown("certificate-host-removed", lost.Object,

@@ -28,7 +28,7 @@ var messages = map[render.Assumption]string{
 	render.WithoutOverlays:    withoutPaths,
 	render.WithoutUnconfirmed: withoutPaths,
 	render.WithoutAdopted: "The change adds %s to Flux, Argo CD or the \"releases\" list. If that is new to the cluster, %s. " +
-		"If it is already deployed, accept the change with --accept REASON. For Flux and Argo CD, you can instead add that path with -f.",
+		"Check that it is already deployed. For Flux and Argo CD, you can then add that path with -f.",
 	render.WithGatewayPods: "A Gateway in %s selects none of the installed gateways. If another repository installs its gateway, %s. " +
 		"Correct the Gateway's selector, or add its gateway with -f.",
 }

@@ -52,7 +52,7 @@ func Moves(base, head *load.Result) (objects []load.Object, gaps []result.Gap) {
 	for _, a := range head.Rendering.Adopted {
 		claim(result.Ref{Kind: "File", Name: a.Path, Source: result.Source{File: a.Path}},
 			"The change starts to deploy this path, and nothing shows where it was deployed before. "+
-				"If these resources never ran here, accept the change with --accept REASON.",
+				"Check that these resources never ran here.",
 			func(o load.Object) bool { return isFrom(a, base, o) })
 	}
 	return objects, gaps
