@@ -24,9 +24,12 @@ const (
 // CallFates are all of them, in their order.
 var CallFates = []CallFate{CallFails, CallUnjudged, CallPassedOn, CallUncalled, CallElsewhere, CallWorks, CallUnreachable}
 
-// Rerouted reports whether a different set of services receives the request. A host that was
-// passthrough traffic and now has its own service is not rerouted.
+// Rerouted reports whether a different set of services receives the request, or whether it bypasses its egress gateway.
+// A host that was passthrough traffic and now has its own service is not rerouted.
 func (c *CallChange) Rerouted() bool {
+	if c.BypassedGateway != "" {
+		return true
+	}
 	if to := c.After.AnsweredBy; c.Before.Fate == "passed on" && len(c.Before.AnsweredBy) == 0 && len(to) == 1 {
 		suffix, isWildcard := strings.CutPrefix(to[0].Service, "*")
 		if to[0].Service == c.Call.Host || isWildcard && strings.HasSuffix(c.Call.Host, suffix) {
@@ -72,6 +75,8 @@ type CallChange struct {
 	Why []Cause `json:"why,omitempty"`
 	// LostProtection describes a security check that applied to the request before the change and no longer does.
 	LostProtection string `json:"lostProtection,omitempty"`
+	// The egress gateway or waypoint, as "namespace/name", that forwarded the request before the change and no longer does.
+	BypassedGateway string `json:"bypassedGateway,omitempty"`
 	// True if ztunnel rejected the client's plaintext, and the client now uses mutual TLS. That does not count as admitted.
 	GainedMutualTLS bool `json:"gainedMutualTLS,omitempty"`
 	// SecondFault is the reason why the request would still fail if the reported failure were repaired.

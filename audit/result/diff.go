@@ -25,6 +25,9 @@ type Diff struct {
 	Calls []CallChange `json:"calls,omitempty"`
 	// The clients that entries in "calls" and "access" refer to.
 	ClientGroups []ClientGroup `json:"clientGroups,omitempty"`
+	// AssumedCalls has examples of the changed requests that only assumed workloads show. They match no condition:
+	// Gaps and Warnings report them.
+	AssumedCalls []CallChange `json:"-"`
 	// PodsByClient has the number of running pods of each client after the change. It is set only if there are calls.
 	PodsByClient map[string]int `json:"-"`
 	// The entries in "calls" that security policies cause, as changes in who can reach each destination.

@@ -29,7 +29,7 @@ type DiffReason struct {
 	Code GapCode `json:"code,omitempty"`
 	// The --fail-on condition that matches, or whose input is missing.
 	Condition string `json:"condition,omitempty"`
-	// For an unknown without a condition, the checks that it keeps from passing: "requests" or "all".
+	// For an unknown without a condition, the checks that it keeps from passing: "access", "requests" or "all".
 	Blocks Blocking `json:"blocks,omitempty"`
 	// True if the reason fails a condition, or leaves one undecided. Without conditions, true if it determines the result.
 	Decides bool `json:"decides"`

@@ -7,6 +7,7 @@ type Blocking string
 
 // The checks that a gap can block.
 const (
+	BlocksAccess   Blocking = "access"   // diff --fail-on admitted or any
 	BlocksRequests Blocking = "requests" // test, and diff --fail-on lost, rerouted, admitted, unsafe-order or any
 	BlocksAll      Blocking = "all"
 )
