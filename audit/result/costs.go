@@ -28,6 +28,8 @@ type ResourceCost struct {
 	Why     string `json:"why"`
 	// The number of namespaces, if the merged resources are in several.
 	Namespaces int `json:"namespaces,omitempty"`
+	// ShortWhy is Why without the number of proxies. It is empty if Why needs that number.
+	ShortWhy string `json:"-"`
 }
 
 // NamespaceCost is a namespace's share of the configuration.

@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // SizeGaps are what the bytes of the given proxies leave out or assume, with
@@ -31,7 +32,7 @@ func (b *Builder) SizeGaps(proxies []*mesh.Proxy) []result.Gap {
 	}
 	for _, policy := range b.run.View.Policies.RequestAuthentications {
 		if n := b.filters.FetchedSets(policy.Spec.GetJwtRules()); n > 0 {
-			touched(result.Gap{Kind: result.Assumed, Counted: true, Object: policy.Ref(), Text: fmt.Sprintf(
+			touched(result.Gap{Kind: result.Assumed, Counted: true, Topic: effect.AssumedJWKSTopic, Object: policy.Ref(), Text: fmt.Sprintf(
 				"mesh-audit does not download the %d JWKS in this resource's jwksUri fields, so the configuration size is an estimate. "+
 					"Each JWKS is assumed to add %d bytes to every filter chain that validates JWTs. Use --jwks-bytes to change this size",
 				n, len(b.filters.FetchedKeys()))}, policy.Namespace, policy.Spec)

@@ -63,6 +63,7 @@ func describe(withReceivers bool, accounts ...*account) result.ResourceCost {
 		}
 	}
 	receivers := textui.Count(f.proxies, "proxy", "proxies")
+	hasPlainCount := upTo == ""
 	switch kind := out.Object.Kind; {
 	case kind == "Service" || kind == "ServiceEntry":
 		add(f.headless, "headless")
@@ -76,6 +77,7 @@ func describe(withReceivers bool, accounts ...*account) result.ResourceCost {
 		add(true, textui.Count(routes, "route", "routes"))
 		if kind == "VirtualService" && f.sidecars > 0 {
 			receivers = textui.Count(f.sidecars, "sidecar", "sidecars") + " because gateways is unset or includes mesh"
+			hasPlainCount = false
 		}
 	case kind == "EnvoyFilter":
 		add(true, "copied into every match")
@@ -88,6 +90,9 @@ func describe(withReceivers bool, accounts ...*account) result.ResourceCost {
 		add(true, textui.Number(f.unusedCount)+" of "+subsets+" without a route")
 	} else {
 		add(f.subsetCount > 0, subsets)
+	}
+	if hasPlainCount {
+		out.ShortWhy = strings.Join(parts, ", ")
 	}
 	sent := "sent to " + upTo + receivers
 	if out.Merged > 0 {
