@@ -35,19 +35,19 @@ func (e *Evaluator) DestinationDigest(to Peer) uint64 {
 	if e == nil {
 		return 0
 	}
-	sum := e.policyDigest(e.ingress, to.Pod)
+	sum := e.policyDigest(e.ingress, to.IngressPod())
 	switch {
 	case sum == 0 && len(e.egress) == 0:
 		return 0
 	case to.Pod == nil:
 		return digest(sum, to.Address)
 	}
-	if to.Partial { // any of them may select it
+	if to.Partial && !to.UnknownIngress { // any of them may select it
 		for _, p := range e.ingress[to.Pod.Namespace].Items {
 			sum = digest(sum, p.digest)
 		}
 	}
-	return digest(sum, to.Address, to.Pod.Namespace, to.Pod.Labels, to.Pod.Ports, to.Pod.Assumed, to.Pod.HostNetwork)
+	return digest(sum, to.Address, to.Pod.Namespace, to.Pod.Labels, to.Pod.Ports, to.Pod.Assumed, to.Pod.HostNetwork, to.UnknownPort)
 }
 
 // SourceTest is the test that an ingress rule applies to the source of a connection.
