@@ -54,8 +54,8 @@ func (c *comparer) largeChange(direction int64) *result.SizeChange {
 	return out
 }
 
-// bytesByCause adds up the changes of one group. The hosts omit what Sidecars and policies change, because their
-// services are not the cause.
+// bytesByCause adds up the changes of one group. The hosts omit what policies change, and the services that a Sidecar starts
+// or stops importing, because those services are not the cause.
 func (c *comparer) bytesByCause(group string, direction int64) (byInput, byHost map[string]int64) {
 	audiences := map[string]bool{}
 	for _, a := range c.out.Audiences {
@@ -69,20 +69,24 @@ func (c *comparer) bytesByCause(group string, direction int64) (byInput, byHost 
 	}
 	byInput = map[string]int64{}
 	byHost = map[string]int64{}
-	selectsProxies := func(id string) bool {
-		kind := c.out.Inputs[c.inputs.index[id]].Ref().Kind
-		return kind == "Sidecar" || slices.Contains(namespaced, kind)
+	isSidecarEdit := func(id string) bool { return isSidecar(c.out.Inputs[c.inputs.index[id]]) }
+	isPolicyEdit := func(id string) bool {
+		return !isSidecarEdit(id) && slices.Contains(namespaced, c.out.Inputs[c.inputs.index[id]].Ref().Kind)
 	}
+	isImportEdited := map[string]bool{}
 	for change := range xdslist.Expand(changes) {
 		bytes := direction * (change.LeastBytes + change.MostBytes) / 2
 		for _, id := range change.Inputs {
 			byInput[id] += bytes / int64(len(change.Inputs))
 		}
-		if !slices.ContainsFunc(change.Inputs, selectsProxies) {
+		if change.Type == "cds" && slices.ContainsFunc(change.Inputs, isSidecarEdit) {
+			isImportEdited[change.Service] = true
+		}
+		if !slices.ContainsFunc(change.Inputs, isPolicyEdit) {
 			byHost[change.Service] += bytes
 		}
 	}
-	delete(byHost, "")
+	maps.DeleteFunc(byHost, func(host string, _ int64) bool { return host == "" || isImportEdited[host] })
 	return byInput, byHost
 }
 

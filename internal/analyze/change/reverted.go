@@ -22,6 +22,10 @@ func (a *Analysis) partialMesh(inputs []string) *mesh.Mesh {
 
 // mixMeshes returns one mesh with some inputs taken from the other. Differences that belong to no input stay as in the first.
 func mixMeshes(first, other *snapshot.Snapshot, inputs []result.Input, taken []string) *mesh.Mesh {
+	return mesh.New(mixSnapshots(first, other, inputs, taken))
+}
+
+func mixSnapshots(first, other *snapshot.Snapshot, inputs []result.Input, taken []string) *snapshot.Snapshot {
 	objects, overrides := map[string]map[snapshot.Key]bool{}, first.Overrides
 	isTaken := map[string]bool{}
 	addAll(isTaken, taken)
@@ -40,5 +44,5 @@ func mixMeshes(first, other *snapshot.Snapshot, inputs []result.Input, taken []s
 	}
 	mixed := *partlyInAllClusters(first, other, objects)
 	mixed.Overrides = overrides
-	return mesh.New(&mixed)
+	return &mixed
 }
