@@ -17,6 +17,7 @@ type origin struct {
 	releases  []release.Release
 	injection placeholder.Injection
 	labels    injectionLabels
+	backends  placeholder.Backends // not in the snapshot, because they would enlarge its proxies
 }
 
 // originOf describes manifests that are not completed yet. It returns nil for the export of a cluster.
@@ -67,7 +68,7 @@ func (m *Mesh) WithAssumedServers() *snapshot.Snapshot {
 		return m.Snapshot
 	}
 	revision := m.revision()
-	revision.Snapshot = cmp.Or(m.asRead, m.Snapshot)
+	revision.Snapshot = placeholder.AddBackends(cmp.Or(m.asRead, m.Snapshot), m.origin.backends)
 	return placeholder.AddSidecarsAndServers(revision, m.origin.injection)
 }
 

@@ -27,7 +27,7 @@ func ForUnreadNamespaces(base, head *snapshot.Snapshot) (*load.Result, []result.
 				r.service.Namespace, r.service.Name, head.Partial))
 		}
 	}
-	x.add(x.backendsFor(x.unknownBackends(true)))
+	x.add(x.backendsFor(x.unknownBackends()))
 	return x.files, gaps
 }
 

@@ -30,8 +30,8 @@ func AddObserved(base, head Input, observed []Observed) {
 	if before == nil || after == nil {
 		return
 	}
-	before.references = before.observedReferences(after, observed, func(namespace string) bool { return len(before.podLabels[namespace]) > 0 })
-	backends := before.unknownBackends(true)
+	before.references = before.observedReferences(after, observed, before.inventory.HasWorkloads)
+	backends := before.unknownBackends()
 	kept := slices.DeleteFunc(after.keptBackends(before, backends), after.lostRelease)
 	before.add(before.backendsFor(backends))
 	after.add(before.backendsFor(kept))

@@ -42,7 +42,7 @@ func (r revisions) unknownServers(observed []reference) (out servers) {
 			continue
 		}
 		protocols[ref.service] = ref.protocol
-		before, after := base.unknownBackend(ref, true), head.unknownBackend(ref, true)
+		before, after := base.unknownBackend(ref), head.unknownBackend(ref)
 		old, current := snapshot.Find(base.snap.Services, ref.service), snapshot.Find(head.snap.Services, ref.service)
 		switch {
 		case old != nil && current == nil: // the change deletes it
@@ -101,8 +101,7 @@ func (r revisions) anyServices(clients sets.Set[string]) (out []*backend) {
 }
 
 func (x *meshIndex) knowsServices(namespace string) bool {
-	isReal := func(s *corev1.Service) bool { return !isSynthesized(s.Labels) }
-	return x.in(namespace).hasWorkloads || slices.ContainsFunc(x.services[namespace], isReal)
+	return x.in(namespace).hasWorkloads || x.hasServices(namespace)
 }
 
 // serverObjects returns the Services and endpoints of some servers. A Service that the head already has is the same in the base.
