@@ -7,6 +7,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
+	"github.com/mesh-audit/mesh-audit/internal/predict/hostcost"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
@@ -182,7 +183,8 @@ func (l *ledger) service(view *mesh.View, name mesh.HostNamespace) *result.Servi
 			rows := view.Endpoints.Of(name.Host, name.Namespace)
 			f.Addresses, f.MTLS = distinctAddresses(rows), mtlsOf(view, rows)
 			if l.details {
-				f.HTTP, f.Accounts = onlyHTTP(svc), accountsOf(rows)
+				f.HTTP = hostcost.OnlyHTTP(svc)
+				f.Accounts = accountsOf(rows)
 			}
 		}
 		l.services[name] = f

@@ -10,6 +10,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/plugin"
 )
 
 // rarelyTested has a gateway without a Gateway, and a namespace whose running and idle proxies have different scopes.
@@ -50,13 +51,14 @@ func TestCommandsAgree(t *testing.T) {
 	}
 }
 
-// answer returns the output of a command that must not crash. It returns "" if the command rejects its arguments.
+// answer returns the output of a command that must succeed. Only diff and lint can report a problem with their exit code.
 func answer(t *testing.T, command string, args ...any) string {
 	t.Helper()
-	line := fmt.Sprintf(command, args...)
-	_, stdout, stderr := run(t, strings.Fields(line)...)
-	if strings.Contains(stderr, "because of a bug") {
-		t.Fatalf("%s: %s", line, stderr)
+	words := strings.Fields(fmt.Sprintf(command, args...))
+	status, stdout, stderr := run(t, words...)
+	reportsProblem := words[0] == "lint" && status == plugin.ExitYes || words[0] == "diff" && status != plugin.ExitUsage
+	if status != plugin.ExitOK && !reportsProblem || strings.Contains(stderr, "because of a bug") {
+		t.Fatalf("%s: exit code %d: %s", words, status, stderr)
 	}
 	return stdout
 }
@@ -85,8 +87,12 @@ func checkNoCrash(t *testing.T, file string) {
 // checkHostReport compares each row with the resources that scope lists for the row's first proxy.
 func checkHostReport(t *testing.T, file, host string) {
 	t.Helper()
-	if answer(t, "scope -f %s --host %s", file, host) == "" { // the mesh lacks the host
+	status, stdout, stderr := run(t, "scope", "-f", file, "--host", host)
+	if status == plugin.ExitUsage && strings.Contains(stderr, "the mesh has no host "+host) {
 		return
+	}
+	if status != plugin.ExitOK || stdout == "" {
+		t.Fatalf("scope --host %s: exit code %d: %s%s", host, status, stdout, stderr)
 	}
 	type row struct {
 		Proxies, MissingClusters []string
@@ -111,8 +117,13 @@ func checkHostReport(t *testing.T, file, host string) {
 func checkDiff(t *testing.T, base, head string) {
 	t.Helper()
 	d := decodeAnswer[result.Diff](t, "diff %s %s", base, head)
+	statuses := map[int]string{}
 	for _, format := range []string{"text", "markdown", "sarif", "github", "html"} {
-		answer(t, "diff %s %s -o %s", base, head, format)
+		status, _, stderr := run(t, "diff", base, head, "-o", format)
+		statuses[status] = format
+		if len(statuses) > 1 || status == plugin.ExitUsage || strings.Contains(stderr, "because of a bug") {
+			t.Errorf("the exit codes of diff are %v: %s", statuses, stderr)
+		}
 	}
 	if totals := decodeAnswer[result.Audit](t, "scope -f %s", base).Mesh.Totals; d.Base.Mesh.Totals != totals {
 		t.Errorf("the totals of the base are %+v, but scope reports %+v", d.Base.Mesh.Totals, totals)

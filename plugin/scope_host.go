@@ -92,7 +92,7 @@ type hostQuestion struct {
 func (q hostQuestion) answer(g *global, in *input.Mesh) error {
 	write, isData := map[string]func(io.Writer, any) error{"json": report.DocumentJSON, "yaml": report.DocumentYAML}[q.output]
 	bar := g.newProgress()
-	options := hostreport.Options(q.selected)
+	options := hostreport.Options()
 	options.Costs = !isData
 	options.Progress = func(done, total int) { bar.printf("computing configuration: %d of %d proxies", done, total) }
 	computed, err := audit.Compute(in.Snapshot, options)
@@ -102,12 +102,13 @@ func (q hostQuestion) answer(g *global, in *input.Mesh) error {
 	}
 	a := computed.Audit
 	a.Diagnostics = in.Diagnostics
-	if len(a.Proxies) == 0 && (q.selected.Namespace != "" || q.selected.Labels != nil) {
-		g.notef("%s. Omit -n and -l to see who receives the host.", noneOf(&q.selected, a.Mesh.Proxies))
-	}
 	dependencies := dependency.New(computed.Mesh(), q.seen)
 	var reports []*result.HostReport
 	reporter := hostreport.New(computed)
+	hasSelection := q.selected.Namespace != "" || q.selected.Labels != nil
+	if hasSelection && !isData {
+		reporter.Select(q.selected)
+	}
 	for _, name := range q.hosts {
 		bare, _, _ := strings.Cut(name, ":")
 		host, found := reporter.Find(spellingsOf(computed.Mesh(), name, g.namespaceOfService(in.Snapshot, bare))...)

@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/discovery"
 )
 
 // Words of causes that no gate of istiod names; the others are those of result.Reason.
@@ -18,7 +19,7 @@ const (
 	UnknownHost     = result.CauseUnknownHost
 	UnknownPort     = "unknown-port"
 	UnknownSubset   = result.CauseUnknownSubset
-	NamespaceUnread = "discovery-selectors"
+	NamespaceUnread = discovery.NamespaceUnread
 	NoEndpoint      = "no-endpoint"
 	NoServer        = "no-server" // of a Gateway, for the name that was called
 )
@@ -137,10 +138,7 @@ func (f *Finder) Unread(view *mesh.View, host string) result.Cause {
 			continue
 		}
 		if full := view.KubernetesHost(svc.Name, svc.Namespace); (full == host || strings.HasPrefix(full, host+".") && strings.Contains(host, ".")) && !view.Selected(svc.Namespace) {
-			return result.Cause{
-				Object: svc.Ref(), Word: NamespaceUnread,
-				Text: "istiod does not read namespace " + svc.Namespace + " because no discoverySelectors match its labels",
-			}
+			return *discovery.Unselected(view, &svc.Meta)
 		}
 	}
 	return result.Cause{Word: UnknownHost, Text: "no Service or ServiceEntry defines " + host}

@@ -55,5 +55,6 @@ func (x *explainer) bypassesDNSProxy(end *follow.End) bool {
 		return false
 	}
 	causes := x.causes.TurnedAway(x.caller, x.host)
-	return len(causes) > 0 && causes[0].Object.Kind == "Sidecar"
+	isHidden := slices.ContainsFunc(causes, func(c result.Cause) bool { return c.Field == "defaultServiceExportTo" })
+	return len(causes) > 0 && causes[0].Object.Kind == "Sidecar" && !isHidden
 }

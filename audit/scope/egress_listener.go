@@ -68,7 +68,7 @@ func (b *importer) importServices(l *EgressListener, hosts *egressHosts) []*Serv
 	var out []*Service
 	for _, svc := range candidates {
 		if hosts.excluded(svc.Host, svc.Namespace) {
-			b.turnAway(l, svc, "SC-7", "sidecar-hosts", "a Sidecar egress host that starts with ~ excludes the service")
+			b.recordExcluded(l, svc)
 			continue
 		}
 		taken := b.match(l, svc, hosts.byNamespace[svc.Namespace], because)
@@ -100,8 +100,7 @@ func (b *importer) match(l *EgressListener, svc *mesh.Service, set *hostSet, bec
 	if l.MatchesPort() {
 		number := int(l.Spec.GetPort().GetNumber())
 		if ports = portsNumbered(svc.Ports, number); len(ports) == 0 {
-			b.turnAway(l, svc, "SC-12", "sidecar-egress-port",
-				"the Sidecar's egress listener is for port "+strconv.Itoa(number)+", which the service does not expose")
+			b.recordOtherPort(l, svc)
 			return nil
 		}
 	}
@@ -163,8 +162,11 @@ func (b *importer) oneNamespace(l *EgressListener, services []*Service) []*Servi
 // each entry; a router's reason needs no listener.
 func (b *importer) hostReasons(l *EgressListener) func(*mesh.Service, int) result.ReasonID {
 	if b.from != fromSidecar {
-		why := b.rec.Included(result.Reason{Rule: "SC-4", Word: "visible",
-			Text: "a gateway receives every service that is visible to its namespace; Sidecar resources do not apply"})
+		text := "a gateway receives every service that is visible to its namespace; Sidecar resources do not apply"
+		if b.view.Flags.FilterGatewayClusterConfig {
+			text = "the service is visible to the gateway's namespace; Sidecar resources do not apply"
+		}
+		why := b.rec.Included(result.Reason{Rule: "SC-4", Word: "visible", Text: text})
 		return func(svc *mesh.Service, _ int) result.ReasonID { return b.becauseVisible(svc, why) }
 	}
 	if b.sidecar == nil {

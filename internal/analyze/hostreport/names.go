@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/discovery"
 	"github.com/mesh-audit/mesh-audit/internal/shared/hostxds"
 )
 
@@ -139,16 +140,16 @@ func (r *Reporter) ignoredDefinitions(view *mesh.View) (list []definition) {
 	for _, cluster := range r.mesh.Snapshot.Clusters() {
 		for i := range cluster.Services {
 			svc := &cluster.Services[i]
-			add(undiscovered(view, &svc.Meta), serviceRole, view.KubernetesHost(svc.Name, svc.Namespace))
+			add(discovery.Unselected(view, &svc.Meta), serviceRole, view.KubernetesHost(svc.Name, svc.Namespace))
 		}
 		for i := range cluster.ServiceEntries {
 			entry := &cluster.ServiceEntries[i]
-			add(unread(view, &entry.Meta), serviceRole, entry.Spec.GetHosts()...)
+			add(discovery.Unread(view, &entry.Meta), serviceRole, entry.Spec.GetHosts()...)
 		}
 		for i := range cluster.VirtualServices {
 			vs := &cluster.VirtualServices[i]
 			for _, host := range vs.Spec.GetHosts() {
-				add(unread(view, &vs.Meta), routeRole, view.ResolveHost(host, vs.Namespace))
+				add(discovery.Unread(view, &vs.Meta), routeRole, view.ResolveHost(host, vs.Namespace))
 			}
 		}
 		for i := range cluster.Routing {
@@ -169,5 +170,5 @@ func (r *Reporter) unattached(view *mesh.View, m *snapshot.Meta) *result.Cause {
 			return &result.Cause{Object: idle.Object, Field: idle.Field, Text: idle.Text}
 		}
 	}
-	return undiscovered(view, m)
+	return discovery.Unselected(view, m)
 }

@@ -27,6 +27,8 @@ type recording struct {
 	IstioVersion string
 	Proxies      []recordedProxy
 	Unstable     []struct{ Namespace, Proxy string } // istiod does not send them the same resources every time
+
+	unused map[string]bool // see unusedVirtualHosts
 }
 
 type recordedProxy struct {
@@ -40,7 +42,21 @@ type sent struct {
 	virtualHosts      int
 }
 
-func (p *recordedProxy) sentFor(host string) (s sent) {
+// unusedVirtualHosts returns the virtual hosts on port 80 whose host has clusters in some proxy, but none for that port in any.
+func (r *recording) unusedVirtualHosts() map[string]bool {
+	unused := map[string]bool{}
+	for i := range r.Proxies {
+		for _, cluster := range r.Proxies[i].Resources.CDS {
+			name := envoy.ParseClusterName(cluster.Name)
+			if _, isSeen := unused[name.Host+":80"]; !isSeen || name.Port == 80 {
+				unused[name.Host+":80"] = name.Port != 80
+			}
+		}
+	}
+	return unused
+}
+
+func (p *recordedProxy) sentFor(host string, unused map[string]bool) (s sent) {
 	isOfHost := func(cluster string) bool { return envoy.ParseClusterName(cluster).Host == host }
 	for _, cluster := range p.Resources.CDS {
 		if isOfHost(cluster.Name) {
@@ -55,6 +71,9 @@ func (p *recordedProxy) sentFor(host string) (s sent) {
 			})
 			if part.Match == nil && (isForHost || slices.ContainsFunc(part.To, isOfHost)) {
 				s.virtualHosts++
+			}
+			if r.Name == "80" && unused[part.Name] { // a gateway's route configurations have other names
+				continue
 			}
 			for _, target := range part.To {
 				cluster := strings.TrimPrefix(target, "cluster ")
@@ -95,7 +114,7 @@ func predict(t *testing.T, manifests, version string) *audit.Computation {
 	if err != nil {
 		t.Fatal(err)
 	}
-	computed, err := audit.Compute(in.Snapshot, hostreport.Options(audit.Selection{}))
+	computed, err := audit.Compute(in.Snapshot, hostreport.Options())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -129,6 +148,7 @@ func TestAnswersEqualIstiods(t *testing.T) {
 			if err := json.Unmarshal(unzip(t, name+".json.gz"), &want); err != nil {
 				t.Fatal(err)
 			}
+			want.unused = want.unusedVirtualHosts()
 			want.Proxies = slices.DeleteFunc(want.Proxies, func(p recordedProxy) bool {
 				return slices.Contains(want.Unstable, struct{ Namespace, Proxy string }{p.Namespace, p.Name})
 			})
@@ -162,7 +182,7 @@ func checkReport(t *testing.T, report *result.HostReport, want *recording, m *me
 	needsCluster := !slices.ContainsFunc(m.Views, func(view *mesh.View) bool { return !hasService(view) })
 	for i := range want.Proxies {
 		p := &want.Proxies[i]
-		row, s := rows[p.Namespace+"/"+p.Name], p.sentFor(report.Host)
+		row, s := rows[p.Namespace+"/"+p.Name], p.sentFor(report.Host, want.unused)
 		if row == nil {
 			t.Fatalf("%s: no row has %s/%s", report.Host, p.Namespace, p.Name)
 		}

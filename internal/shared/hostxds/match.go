@@ -43,6 +43,11 @@ func HasPart(p *result.Part, host string) bool {
 	if slices.ContainsFunc(p.Domains, isHost) || slices.ContainsFunc(serverNames(p), isHost) {
 		return true
 	}
+	return RoutesTo(p, host)
+}
+
+// RoutesTo reports whether a virtual host or filter chain leads to a cluster of a host.
+func RoutesTo(p *result.Part, host string) bool {
 	return slices.ContainsFunc(p.To, func(target string) bool { return leadsTo(target, host) })
 }
 
