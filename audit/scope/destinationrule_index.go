@@ -38,6 +38,8 @@ type rule struct {
 	from     []*snapshot.Meta
 	exportTo []string                                     // sorted, each once; empty: unset
 	given    [lookupSteps]atomic.Pointer[DestinationRule] // by step of the lookup, once handed out
+	// subsetNames is nil until another rule is merged into this one. From then on, spec is a copy that absorb can modify.
+	subsetNames map[string]bool
 }
 
 // writtenRule is a DestinationRule with its host as a full name.
@@ -228,16 +230,18 @@ func sameLabels(a, b map[string]string) bool { return len(a) == len(b) && mesh.L
 // names are added, the traffic policy is taken if r has none. A BackendTLSPolicy's
 // is laid below the user's (GWA-51).
 func (r *rule) absorb(w writtenRule, how merging) {
-	spec := proto.Clone(r.spec).(*networking.DestinationRule)
-	names := map[string]bool{}
-	for _, subset := range spec.GetSubsets() {
-		names[subset.GetName()] = true
+	if r.subsetNames == nil {
+		r.spec = proto.CloneOf(r.spec)
+		r.subsetNames = map[string]bool{}
+		r.addSubsetNames(r.spec)
 	}
+	spec := r.spec
 	for _, subset := range w.spec.GetSubsets() {
-		if !names[subset.GetName()] {
+		if !r.subsetNames[subset.GetName()] {
 			spec.Subsets = append(spec.Subsets, subset)
 		}
 	}
+	r.addSubsetNames(w.spec) // only now, because istiod keeps the duplicates within one rule
 	own, made := r.owner.MadeOf != nil, w.meta.MadeOf != nil
 	switch {
 	case how.below && !own && made:
@@ -247,6 +251,11 @@ func (r *rule) absorb(w writtenRule, how merging) {
 	case spec.TrafficPolicy == nil:
 		spec.TrafficPolicy = w.spec.GetTrafficPolicy()
 	}
-	r.spec = spec
-	r.from = append(slices.Clip(r.from), w.meta)
+	r.from = append(r.from, w.meta)
+}
+
+func (r *rule) addSubsetNames(spec *networking.DestinationRule) {
+	for _, subset := range spec.GetSubsets() {
+		r.subsetNames[subset.GetName()] = true
+	}
 }
