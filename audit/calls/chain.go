@@ -79,7 +79,7 @@ type destinationChains struct {
 func (l *listener) chainsFor(c connection) []*chain {
 	known := l.last.chains != nil && l.last.destination == c.destination && l.last.serverName == c.serverName
 	if !known {
-		l.last = destinationChains{c.destination, c.serverName, bestChains(l.chains, criteria[:destinationCriteria], c)}
+		l.last = destinationChains{c.destination, c.serverName, bestChains(l.chainsForName(c.serverName), criteria[:destinationCriteria], c)}
 	}
 	return l.last.chains
 }

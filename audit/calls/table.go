@@ -21,7 +21,8 @@ type table struct {
 type hostList struct {
 	message *routev3.RouteConfiguration
 	exact   *exactDomains
-	listed  *wildcards // nil until the virtual hosts are indexed
+	listed  *wildcards  // nil until the virtual hosts are indexed
+	targets targetIndex // nil until hostsTo needs it
 
 	// base is a similar list, or nil. exact then has only the virtual hosts that base lacks.
 	base  *hostList

@@ -2,10 +2,12 @@ package reach_test
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
@@ -30,5 +32,30 @@ func TestToward(t *testing.T) {
 		if want == "" && len(got) > 0 || want != "" && !slices.Contains(got, want) {
 			t.Errorf("subset %s: got %q, want %q", subset, got, want)
 		}
+	}
+}
+
+func TestIndexedEntrancesEqualAFullSearch(t *testing.T) {
+	meshtest.ShareShortLists(t)
+	compared := 0
+	for seed := range meshtest.Seeds(3, 30) {
+		network := dataplane.New(mesh.New(meshtest.Load(t, meshtest.Teams(seed, 1)...)[0]))
+		for _, proxy := range network.Mesh.Views[0].Proxies {
+			config := network.EnvoyOf(proxy, calls.Outbound)
+			clusters := map[string]bool{}
+			for entrance := range network.Analyzer.Entrances(config, func(name string) bool { return name != "" }) {
+				clusters[entrance.Clusters[len(entrance.Clusters)-1]] = true
+			}
+			for cluster := range clusters {
+				want := slices.Collect(network.Analyzer.Entrances(config, func(name string) bool { return name == cluster }))
+				if got := slices.Collect(reach.EntrancesTo(network, proxy, cluster)); !reflect.DeepEqual(got, want) {
+					t.Errorf("seed %d, %s to %s: got %v, want %v", seed, proxy.Name, cluster, got, want)
+				}
+				compared++
+			}
+		}
+	}
+	if compared == 0 {
+		t.Error("the meshes have no routes")
 	}
 }
