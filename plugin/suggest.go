@@ -117,6 +117,7 @@ type suggestFlags struct {
 	environment *update.Environment // likewise
 	written     *delivery.Update    // the Sidecars of update; can be nil
 	observed    []string            // the workloads in the data of --traffic and --prometheus
+	recent      []string            // those of them on the last day of the data
 	deployed    *snapshot.Snapshot  // the mesh that the manifests are overlaid on; can be nil
 	invalid     []result.Diagnostic // the documents for which that mesh is used instead
 }

@@ -36,7 +36,8 @@ func (f *suggestFlags) openTarget(ctx context.Context, g *global, in *input.Mesh
 // checkOrigin refuses the data of another environment, unless the flags confirm it.
 func (f *suggestFlags) checkOrigin(g *global, environment *update.Environment, in *input.Mesh) error {
 	origin := update.Origin{
-		Context: cmp.Or(g.context, f.traffic.server.context), HasContextFlag: f.input.flags.Changed("context"), Observed: f.observed,
+		Context: cmp.Or(g.context, f.traffic.server.context), HasContextFlag: f.input.flags.Changed("context"),
+		Observed: f.observed, Recent: f.recent,
 	}
 	if f.input.flags.Changed("environment") {
 		origin.Environment = g.sources.Environment

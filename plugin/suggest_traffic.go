@@ -31,6 +31,7 @@ func (f *suggestFlags) readTraffic(g *global) (*traffic.Seen, error) {
 	seen, err := f.traffic.readFlags(g)
 	f.StaleDays = f.traffic.staleDays
 	f.observed = seen.Workloads() // before the environment's saved traffic is added, which would always fit it
+	f.recent = seen.RecentWorkloads()
 	if err == nil && savedtraffic.Exists(f.saveTraffic) && len(seen.Partial()) == 0 {
 		err = f.readSaved(g, seen, savedErr)
 	}

@@ -10,11 +10,15 @@ import (
 )
 
 func TestFitByContext(t *testing.T) {
-	environments := []string{"default", "dev", "prod-east", "prod-west", "staging"}
+	environments := []string{"default", "dev", "preprod", "prod-east", "prod-west", "staging"}
 	for contextName, want := range map[string][]string{
 		"arn:aws:eks:us-west-2:1:cluster/Production": {"prod-west"},
 		"gke_shop_europe-west1_stg01":                {"staging"},
 		"prod":                                       nil,
+		"non-prod-east":                              nil,
+		"NonProd_west":                               nil,
+		"east-pre-production":                        {"preprod"},
+		"on-prem-prod-east":                          {"prod-east"},
 		"devops":                                     nil,
 		"default":                                    nil,
 		"":                                           nil,
@@ -46,6 +50,24 @@ func TestFitByControllers(t *testing.T) {
 		got := slices.Sorted(maps.Keys(fitByControllers("east", byEnvironment, applications("", inCluster))))
 		if !slices.Equal(got, want) {
 			t.Errorf("a cluster with %s fits %v, want %v", inCluster, got, want)
+		}
+	}
+}
+
+func TestNegates(t *testing.T) {
+	for _, c := range []struct {
+		context, environment string
+		want                 bool
+	}{
+		{"acme-non-prod", "prod", true},
+		{"preprod", "production-east", true},
+		{"acme-non-prod", "staging", false},
+		{"pre-prod", "preprod", false},
+		{"pre-eu", "eu-pre", false},
+		{"acme-prod", "prod", false},
+	} {
+		if got := negates(c.context, c.environment); got != c.want {
+			t.Errorf("negates(%q, %q) = %t", c.context, c.environment, got)
 		}
 	}
 }
