@@ -32,7 +32,7 @@ func TestJourney(t *testing.T) {
 			j.installDailyCheck()
 			j.repair()
 			j.acknowledge()
-			j.updateMonthly()
+			j.updateWeekly()
 			j.rollBack()
 			j.moveToAmbient()
 			if len(j.unread) > 0 {
@@ -169,16 +169,16 @@ func (j *journey) acknowledge() {
 	j.expect("the daily check after the acknowledgment", j.dailyJob(), 0, "2 findings are acknowledged")
 }
 
-func (j *journey) updateMonthly() {
+func (j *journey) updateWeekly() {
 	before := len(j.list("Sidecar reports/"))
 	j.observe(laterMetrics)
-	j.run(j.next("Update the Sidecars monthly")...)
+	j.run(j.next("Update the Sidecars weekly")...)
 	j.merge()
 	if after := len(j.list("Sidecar reports/")); before != 0 || after != 1 {
 		j.Errorf("a namespace had %d Sidecars without metrics, and has %d with them", before, after)
 	}
 	j.expectLogSettings()
-	j.expect("the daily check after the monthly run", j.dailyJob(), 0, "2 findings are acknowledged")
+	j.expect("the daily check after the weekly run", j.dailyJob(), 0, "2 findings are acknowledged")
 }
 
 func (j *journey) rollBack() {

@@ -35,12 +35,13 @@ func TestDropEndedCalls(t *testing.T) {
 		saved, flags data
 		hasEnded     bool
 	}{
-		"100 days":            {saved: data{tax: {106, 100}, web: always}, hasEnded: true},
+		"100 days":            {saved: data{tax: {129, 100}, web: always}, hasEnded: true},
+		"seen on 29 days":     {saved: data{tax: {128, 100}, web: always}},
 		"99 days":             {saved: data{tax: {200, 99}, web: always}},
 		"rare, 399 days":      {saved: data{tax: {404, 399}, web: always}},
 		"rare, 400 days":      {saved: data{tax: {405, 400}, web: always}, hasEnded: true},
-		"paused for 100 days": {saved: data{tax: {320, 311, 210, 200}, web: always}},
-		"paused for 99 days":  {saved: data{tax: {320, 310, 210, 200}, web: always}, hasEnded: true},
+		"paused for 100 days": {saved: data{tax: {340, 311, 210, 200}, web: always}},
+		"paused for 99 days":  {saved: data{tax: {340, 310, 210, 200}, web: always}, hasEnded: true},
 		"gaps in the scrapes": {saved: data{tax: old, web: {900, 141, 139, 71, 69, 0}}},
 		"similar pod name":    {saved: data{tax: old, pod("web-api"): always}},
 		"TCP counter dropped": {saved: data{call("source", "web", "tax", "tcp"): old, web: always}},

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
 )
 
 // withMetrics returns a month of calls from shop/web to api/a, and other series. Each is "CLIENT [SERVER] AGE [LABEL=VALUE...]".
@@ -58,5 +59,23 @@ func TestCSVDoesNotCoverUnscrapedNamespaces(t *testing.T) {
 	}
 	if text := manifestsOf(t, r); strings.Contains(text, "namespace: data") || !strings.Contains(text, "ops/b.ops") {
 		t.Errorf("got\n%s", text)
+	}
+}
+
+func TestMissingDaysOfMonth(t *testing.T) {
+	for text, want := range map[string]int{
+		"2026-02-01/2026-03-05": 0, // February has no 29th to 31st
+		"2026-01-01/2026-01-15,2026-02-01/2026-02-15,2026-03-01/2026-03-15": 31 - 15,
+		"2026-01-01/2026-01-15,2026-03-16/2026-03-31":                       0,
+		"2026-03-01/2026-03-30,2026-04-01/2026-04-30":                       1,
+	} {
+		var days timeline.Set
+		err := days.UnmarshalText([]byte(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := missingDaysOfMonth(days); got != want {
+			t.Errorf("%s lacks %d days, want %d", text, got, want)
+		}
 	}
 }
