@@ -10,13 +10,11 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 )
 
-// Candidate is a host that a Sidecar omits, and that might have a logged address.
+// Candidate is a host that a Sidecar omits, that might have a logged address, and whose import could repair the traffic.
 type Candidate struct {
 	Host string
 	// InCluster is true for a Service, whose address the cluster would show. For other hosts, only DNS has the address.
 	InCluster bool
-	// NeedsProxy is true for another host if an import would add TLS or a route, or would change the destination.
-	NeedsProxy bool
 }
 
 // Candidates returns the omitted hosts that might have the address of a log line, sorted. It is empty if the input shows which host
@@ -46,7 +44,10 @@ func (c *SidecarCheck) Candidates(proxy *mesh.Proxy, s *scope.Scope, line *Obser
 		case inCluster && mightBeService && c.Omits(s, proxy, r):
 			list = append(list, Candidate{Host: svc.Host, InCluster: true})
 		case !inCluster && !line.Answered && isFoundByName(proxy, svc.Service, port.Protocol) && c.Omits(s, proxy, r):
-			list = append(list, Candidate{Host: svc.Host, NeedsProxy: c.needsProxy(proxy, r)})
+			// If the proxy would only forward passthrough traffic, an import cannot repair it.
+			if line.LoggedBlackHole || c.needsProxy(proxy, r) {
+				list = append(list, Candidate{Host: svc.Host})
+			}
 		}
 	}
 	slices.SortFunc(list, func(a, b Candidate) int { return strings.Compare(a.Host, b.Host) })

@@ -157,7 +157,9 @@ func redirects(svc *mesh.Service) bool {
 	changesPort := func(p *networking.ServicePort) bool {
 		return p.GetTargetPort() != 0 && p.GetTargetPort() != p.GetNumber()
 	}
-	return len(spec.GetEndpoints()) > 0 || spec.GetWorkloadSelector() != nil || slices.ContainsFunc(spec.GetPorts(), changesPort)
+	isOtherEndpoint := func(e *networking.WorkloadEntry) bool { return e.GetAddress() != svc.Host || len(e.GetPorts()) > 0 }
+	hasOtherEndpoint := slices.ContainsFunc(spec.GetEndpoints(), isOtherEndpoint) || spec.GetWorkloadSelector() != nil
+	return hasOtherEndpoint || slices.ContainsFunc(spec.GetPorts(), changesPort)
 }
 
 // tlsOf returns a port's settings, which replace those of the whole rule.

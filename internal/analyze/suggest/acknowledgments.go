@@ -2,6 +2,7 @@ package suggest
 
 import (
 	"net"
+	"net/netip"
 	"slices"
 	"strconv"
 	"time"
@@ -15,7 +16,7 @@ import (
 // AcknowledgedTraffic is a finding that does not fail the check, because the Sidecar's annotation has an entry for it.
 type AcknowledgedTraffic struct {
 	Finding
-	// A host or IP address, with the port if the data shows it, or "unknown".
+	// A host, an IP address or "unknown", with the port if the data shows it.
 	// An entry for "unknown" also silences the client's later outages that nothing names.
 	Destination string `json:"destination"`
 	Reason      string `json:"reason"`
@@ -35,8 +36,12 @@ type Annotation struct {
 	// True if the line has a new entry that covers only traffic that has ended.
 	Ended bool `json:"ended,omitempty"`
 
-	value string
+	value               string
+	unknownDestinations []string
 }
+
+// UnknownDestinations returns the destinations of the line's new entries that name no host: "unknown", with or without a port.
+func (a Annotation) UnknownDestinations() []string { return a.unknownDestinations }
 
 // sentTraffic is what one entry acknowledges for a client.
 type sentTraffic struct {
@@ -96,6 +101,23 @@ func (t *target) acknowledgment(c *client, to sentTraffic) (ignore.Entry, bool) 
 	return ignore.Entry{}, false
 }
 
+// hasAddressEntry reports whether a client has an entry for some IP address on a port, in its Sidecar or in the offered annotation.
+func (dc *dailyCheck) hasAddressEntry(t *target, c *client, port int) bool {
+	annotation := t.applied.Annotations[result.IgnoreAnnotation]
+	if i := dc.offerFor(dc.findingOf(t, c.id()).Sidecar); i >= 0 {
+		annotation = dc.signs.Annotations[i].value
+	}
+	return slices.ContainsFunc(ignore.Parse(annotation), func(e ignore.Entry) bool {
+		address, err := netip.ParseAddrPort(e.Destination)
+		return err == nil && int(address.Port()) == port && slices.Contains(c.names(), e.Client)
+	})
+}
+
+// offerFor returns the position of a Sidecar in Signs.Annotations, or -1.
+func (dc *dailyCheck) offerFor(sidecar result.Ref) int {
+	return slices.IndexFunc(dc.signs.Annotations, func(a Annotation) bool { return a.Sidecar == sidecar })
+}
+
 // names returns each "namespace/workload" by which an entry can refer to the client.
 func (c *client) names() []string {
 	names := []string{c.id()}
@@ -116,7 +138,7 @@ func (dc *dailyCheck) offerAnnotation(t *target, f Finding, client string, sent 
 	if !dc.CheckOnly {
 		return
 	}
-	i := slices.IndexFunc(dc.signs.Annotations, func(a Annotation) bool { return a.Sidecar == f.Sidecar })
+	i := dc.offerFor(f.Sidecar)
 	if i < 0 {
 		i = len(dc.signs.Annotations)
 		existing, replaces := t.applied.Annotations[result.IgnoreAnnotation]
@@ -133,6 +155,9 @@ func (dc *dailyCheck) offerAnnotation(t *target, f Finding, client string, sent 
 	_, isCovered := ignore.Find(a.value, client, sent.destination, sent.port, sent.end)
 	if !isCovered || a.Line == "" {
 		a.value = ignore.Append(a.value, entry)
+		if sent.destination == ignore.Unknown && !slices.Contains(a.unknownDestinations, entry.Destination) {
+			a.unknownDestinations = append(a.unknownDestinations, entry.Destination)
+		}
 	}
 	if !slices.Contains(a.Clients, f.Client) {
 		a.Clients = append(a.Clients, f.Client)

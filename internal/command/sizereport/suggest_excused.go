@@ -1,12 +1,24 @@
 package sizereport
 
 import (
+	"strings"
+
 	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
 	"github.com/mesh-audit/mesh-audit/internal/shared/ignore"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
-const silencesOutages = "also silences the client's later outages that no log or metric names."
+// silencedOutages describes what else an entry for a destination silences. It is empty for a host or an address.
+func silencedOutages(destination string) string {
+	host, port, hasPort := strings.Cut(destination, ":")
+	switch {
+	case host != ignore.Unknown:
+		return ""
+	case hasPort:
+		return "also silences the client's later failures on port " + port + " whose host no log names, and those that only metrics show."
+	}
+	return "also silences the client's later outages that no log or metric names."
+}
 
 func printAnnotation(p *textui.Printer, a suggest.Annotation) {
 	action := "add this line to the annotations of "
@@ -21,8 +33,8 @@ func printAnnotation(p *textui.Printer, a suggest.Annotation) {
 	if a.Ended {
 		text += ` An entry with "until" is for traffic that has ended, and does not cover later days.`
 	}
-	if a.Unknown {
-		text += ` The entry for "unknown" ` + silencesOutages
+	for _, destination := range a.UnknownDestinations() {
+		text += ` The entry for "` + destination + `" ` + silencedOutages(destination)
 	}
 	printStep(p, textui.Note{Text: text, Code: a.Line})
 	p.Blank()
@@ -32,8 +44,8 @@ func printAcknowledged(p *textui.Printer, list []suggest.AcknowledgedTraffic, ro
 	var lines []string
 	for _, a := range list {
 		line := a.Client + " to " + a.Destination + ": " + a.Reason + " (" + refText(a.Sidecar) + ")."
-		if a.Destination == ignore.Unknown {
-			line += " This entry " + silencesOutages
+		if silenced := silencedOutages(a.Destination); silenced != "" {
+			line += " This entry " + silenced
 		}
 		lines = append(lines, line)
 	}

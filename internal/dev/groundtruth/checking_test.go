@@ -21,6 +21,8 @@ const (
 	// An omitted ServiceEntry has the port of the first address. No service has the port of the second.
 	omittedAddress = "203.0.113.9:443"
 	noiseAddress   = "198.51.100.7:8125"
+	// plainPort is that of an omitted ServiceEntry that adds no route, TLS or endpoint.
+	plainPort = 8443
 )
 
 var checkStart = time.Date(2026, time.January, 1, 12, 0, 0, 0, time.UTC)
@@ -43,7 +45,9 @@ type team struct {
 	outages      []outage
 	// noise is a failure that the Sidecar has not caused. online is a working call to the internet.
 	noise, online schedule
-	unscraped     schedule
+	// vendor is a failing call on plainPort to a host outside the mesh, which has two new addresses on every day.
+	vendor    schedule
+	unscraped schedule
 	// onlyClientUnscraped is true if the rest of the namespace is scraped on every day.
 	onlyClientUnscraped bool
 }
@@ -51,7 +55,7 @@ type team struct {
 func newHealthyTeam(d dice, i int) *team {
 	return &team{
 		client: &workload{namespace: fmt.Sprint("team", i), name: fmt.Sprint("web", i)}, registryOnly: d.chance(50),
-		sidecarDay: -100, podDays: 1 + d.IntN(30), noise: never, online: never, unscraped: never,
+		sidecarDay: -100, podDays: 1 + d.IntN(30), noise: never, online: never, vendor: never, unscraped: never,
 	}
 }
 
@@ -185,7 +189,7 @@ func (t *team) addMetrics(f *trafficFile) {
 	scraped = scraped.and(repeating(t.deployed, checkedDays, 1))
 	f.addProxy(t.client, scraped)
 	f.addSeries(t.client, meshtest.ServiceHost(t.client.namespace+"/old"), scraped)
-	sent := t.noise.or(t.online).or(t.fails)
+	sent := t.noise.or(t.online).or(t.vendor).or(t.fails)
 	unnamed := labels{"request_protocol": "tcp", "destination_service_name": t.cluster()}
 	f.addSeries(t.client, "unknown", scraped.and(sent.inPodsOf(t.podDays)), unnamed)
 	f.addSeries(t.client, "unknown", scraped.and(sent.inPodsOf(t.podDays)), unnamed, activity(savedtraffic.Measured))
@@ -210,6 +214,8 @@ func (t *team) log(today int) (text string) {
 		}
 		add(t.fails, omittedAddress, 0)
 		add(t.noise, noiseAddress, 0)
+		add(t.vendor, fmt.Sprintf("198.18.0.%d:%d", day, plainPort), 0)
+		add(t.vendor, fmt.Sprintf("198.18.1.%d:%d", day, plainPort), 0)
 		add(t.online, "192.0.2.10:443", 500)
 	}
 	return text
@@ -228,10 +234,12 @@ type checkReport struct {
 
 // runDailyCheck takes the annotations of the Sidecars by namespace.
 func runDailyCheck(t *testing.T, teams []*team, today int, withLogs bool, annotations map[string]string) (int, checkReport) {
-	manifests := meshtest.MeshConfig("")
+	manifests := meshtest.MeshConfig("") + meshtest.Object("ServiceEntry", "external/plain",
+		fmt.Sprintf("hosts: [plain.example.com], resolution: DNS, ports: [{name: tls, number: %d, protocol: TLS}]", plainPort))
 	for n := range outagesPerTeam {
 		manifests += meshtest.Object("ServiceEntry", fmt.Sprint("external/api", n),
-			"hosts: ["+externalHost(n)+"], resolution: DNS, ports: [{name: tls, number: 443, protocol: TLS}]")
+			"hosts: ["+externalHost(n)+"], resolution: DNS, ports: [{name: tls, number: 443, protocol: TLS}]",
+			"endpoints: [{address: tunnel.example.com}]")
 	}
 	metrics := &trafficFile{start: checkStart, today: today}
 	log := ""
@@ -292,6 +300,50 @@ func checkDay(t *testing.T, teams []*team, today int, withLogs bool) (failing, h
 	return failing, healthy
 }
 
+// checkAcknowledgments carries the printed annotations from day to day, for clients whose vendor is down or blocked on purpose.
+// On the last day, each of them has an outage on another port.
+func checkAcknowledgments(t *testing.T, d dice) {
+	const teamCount, firstDay, lastDay = 6, 20, 28
+	var teams []*team
+	for i := range teamCount {
+		one := newHealthyTeam(d, i)
+		one.registryOnly = i%2 == 0
+		one.vendor = repeating(firstDay+d.IntN(3), checkedDays, pick(d, []int{1, 1, 3}))
+		one.outages = []outage{{externalHost(0), checkedDays, repeating(lastDay, checkedDays, 1), false}}
+		teams = append(teams, one)
+	}
+	annotations := map[string]string{}
+	alarms := map[string]int{}
+	for today := firstDay; today < lastDay; today++ {
+		status, report := runDailyCheck(t, teams, today, true, annotations)
+		if status != plugin.ExitOK && len(report.Signs.Annotations) == 0 {
+			t.Errorf("day %d: exit code %d without an annotation", today, status)
+		}
+		for _, a := range report.Signs.Annotations {
+			annotations[a.Namespace] = a.Line
+			alarms[a.Namespace]++
+		}
+	}
+	status, report := runDailyCheck(t, teams, lastDay, true, annotations)
+	addresses := map[string][]string{}
+	for _, u := range report.Signs.Unnamed {
+		addresses[u.Client] = append(addresses[u.Client], u.Address)
+	}
+	for _, one := range teams {
+		want := 0 // no import can repair passthrough traffic to the vendor
+		if one.registryOnly {
+			want = 2
+		}
+		namespace := one.client.namespace
+		if strings.Count(annotations[namespace], "MA3008") != want || alarms[namespace] > want {
+			t.Errorf("%s failed on %d days, and needs %q; want %d entries", one.client, alarms[namespace], annotations[namespace], want)
+		}
+		if got := addresses[one.client.String()]; status == plugin.ExitOK || !slices.Equal(got, []string{omittedAddress}) {
+			t.Errorf("the outage of %s has exit code %d and the addresses %q", one.client, status, got)
+		}
+	}
+}
+
 // Traffic that began to fail keeps failing the check until it stops, is repaired or is acknowledged. No other history fails it.
 func TestCheckingRule(t *testing.T) {
 	const teamCount, quietTeamCount, interval = 40, 10, 11
@@ -310,6 +362,7 @@ func TestCheckingRule(t *testing.T) {
 			failing += failed
 			healthy += passed
 		}
+		checkAcknowledgments(t, d)
 	})
 	t.Logf("%d outages and %d healthy clients", failing, healthy)
 	if min(failing, healthy) < teamCount/2 {
