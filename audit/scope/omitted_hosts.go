@@ -60,10 +60,13 @@ func (b *importer) recordOmission(listeners []egressRules, svc *mesh.Service) {
 		}
 		deciding = l
 	}
+	onOtherPort := slices.IndexFunc(listeners, func(l egressRules) bool { return l.asksFor(svc) })
 	switch {
+	case deciding == nil && onOtherPort >= 0:
+		b.recordOtherPort(listeners[onOtherPort].EgressListener, svc)
 	case deciding == nil:
-		asking := slices.IndexFunc(listeners, func(l egressRules) bool { return l.asksFor(svc) })
-		b.recordOtherPort(listeners[max(asking, 0)].EgressListener, svc)
+		b.turnAway(listeners[0].EgressListener, svc, "SC-12", "sidecar-egress-port",
+			"the Sidecar does not import the service, and has no egress listener for any of its ports")
 	case deciding.hosts.excluded(svc.Host, svc.Namespace):
 		b.recordExcluded(deciding.EgressListener, svc)
 	default:

@@ -85,6 +85,7 @@ func TestExplainTellsWhoIsHidden(t *testing.T) {
 	}
 	slices.Sort(got)
 	equal(t, "turned away", []string{
+		"other.c SC-12 sidecar-egress-port Sidecar spec.egress[0]", // it has only port 90, so another host is not enough
 		"other.c SC-9 sidecar-hosts Sidecar spec.egress[0].hosts",
 		"own.a VIS-2 exportTo Service metadata.annotations[networking.istio.io/exportTo]",
 	}, got)

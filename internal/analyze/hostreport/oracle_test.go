@@ -18,6 +18,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/hostreport"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
@@ -42,14 +43,30 @@ type sent struct {
 	virtualHosts      int
 }
 
-// unusedVirtualHosts returns the virtual hosts on port 80 whose host has clusters in some proxy, but none for that port in any.
-func (r *recording) unusedVirtualHosts() map[string]bool {
+// unusedVirtualHosts returns the virtual hosts on port 80 whose host has only other ports. The recorded clusters show most ports.
+// The recorded manifests add those without a cluster, as of a hidden or ExternalName Service.
+func (r *recording) unusedVirtualHosts(manifests *snapshot.Snapshot) map[string]bool {
 	unused := map[string]bool{}
+	addPort := func(host string, port int) {
+		if _, isSeen := unused[host+":80"]; !isSeen || port == 80 {
+			unused[host+":80"] = port != 80
+		}
+	}
 	for i := range r.Proxies {
 		for _, cluster := range r.Proxies[i].Resources.CDS {
 			name := envoy.ParseClusterName(cluster.Name)
-			if _, isSeen := unused[name.Host+":80"]; !isSeen || name.Port == 80 {
-				unused[name.Host+":80"] = name.Port != 80
+			addPort(name.Host, name.Port)
+		}
+	}
+	for _, svc := range manifests.Services {
+		for _, port := range svc.Spec.Ports {
+			addPort(meshtest.ServiceHost(svc.Namespace+"/"+svc.Name), int(port.Port))
+		}
+	}
+	for _, entry := range manifests.ServiceEntries {
+		for _, host := range entry.Spec.GetHosts() {
+			for _, port := range entry.Spec.GetPorts() {
+				addPort(host, int(port.GetNumber()))
 			}
 		}
 	}
@@ -148,11 +165,11 @@ func TestAnswersEqualIstiods(t *testing.T) {
 			if err := json.Unmarshal(unzip(t, name+".json.gz"), &want); err != nil {
 				t.Fatal(err)
 			}
-			want.unused = want.unusedVirtualHosts()
 			want.Proxies = slices.DeleteFunc(want.Proxies, func(p recordedProxy) bool {
 				return slices.Contains(want.Unstable, struct{ Namespace, Proxy string }{p.Namespace, p.Name})
 			})
 			computed := predict(t, string(unzip(t, name+".yaml.gz")), want.IstioVersion)
+			want.unused = want.unusedVirtualHosts(computed.Mesh().Snapshot)
 			reporter := hostreport.New(computed)
 			for _, spelling := range hostsOf(computed.Mesh()) {
 				host, found := reporter.Find(spelling)
