@@ -124,7 +124,8 @@ func (o Options) compareAsIs(ctx context.Context, base, head *input.Mesh) (_ *re
 }
 
 func (o Options) applyAccepted(d *result.Diff, head *input.Mesh) (unused []result.Warning) {
-	return accept.Apply(d, accept.UpgradeIdleClients(o.Accepted, d, head.Snapshot, o.Sides.Traffic, o.Paths), o.Paths)
+	files := accept.UpgradeIdleClients(o.Accepted, d, head.Snapshot, o.Sides.Traffic, o.Paths)
+	return accept.Apply(d, accept.UpgradeGateways(files, d, head.Snapshot, o.Paths), o.Paths)
 }
 
 func (o Options) showStage(stage string, done, total int) {
