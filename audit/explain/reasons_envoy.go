@@ -168,7 +168,7 @@ func registryOnlyText(t *traced) string {
 }
 
 func registryOnlyCauses(t *traced) []result.Cause {
-	return append(t.unknown(t.last.Proxy), t.causes.RegistryOnly(t.last.Proxy))
+	return append(t.unrouted(t.last), t.causes.RegistryOnly(t.last.Proxy))
 }
 
 func otherHostText(t *traced) string {

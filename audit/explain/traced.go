@@ -154,5 +154,5 @@ func bypassCauses(t *traced) []result.Cause {
 	if slices.ContainsFunc(t.end.Path.Steps, skipsSidecar) {
 		return t.redirection(first)
 	}
-	return t.unknown(first.Proxy)
+	return t.unrouted(first)
 }

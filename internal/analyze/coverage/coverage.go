@@ -41,6 +41,7 @@ var rules = []func(*Comparison){
 	(*Comparison).checkHiddenProviders,
 	(*Comparison).checkExtensionHosts,
 	(*Comparison).checkHeadlessPorts,
+	(*Comparison).checkPodAddresses,
 	(*Comparison).checkUnverifiable,
 	(*Comparison).checkTLSSecrets,
 	(*Comparison).checkOperatorHosts,
@@ -61,6 +62,7 @@ func Account(c *Comparison) {
 		rule(c)
 	}
 	c.Diff.Gaps = append(c.Diff.Gaps, c.gaps.List...)
+	c.relaxWiderPolicies()
 }
 
 // warn reports an edit that can cause an outage, although no input could complete its analysis.
