@@ -51,6 +51,7 @@ type findingKey struct {
 	clientKind, protocol string
 	before, after        string // findings that would read the same are merged
 	lostProtection       string
+	bypassedGateway      string
 	secondFault          result.OutcomeReason
 	ambient              bool // of the clients
 	observedRequest      bool
@@ -95,7 +96,7 @@ func (c *collector) add(v *verdict) {
 		Fate: v.category, From: describeClient(cmp.Or(v.replacement, client)), Call: describeRequest(&v.Difference),
 		LostProtection: v.lostProtection, SecondFault: v.secondFault, GainedMutualTLS: v.gainsMutualTLS(),
 		Before: reportedOutcome(v.before, &v.Before), After: reportedOutcome(v.after, &v.After),
-		Causes: v.blamed.Causes, Together: v.blamed.Together, Suspects: v.blamed.suspects,
+		Causes: v.blamed.Causes, Together: v.blamed.Together, Suspects: v.blamed.suspects, BypassedGateway: v.bypassedGateway,
 	}
 	if len(v.outsiders) > 0 {
 		example.From.Namespace, example.From.Name, _ = strings.Cut(v.outsiders[0], "/")
@@ -105,7 +106,7 @@ func (c *collector) add(v *verdict) {
 		subject:  subject{hostOf(&v.Difference), call.Port, causesKey(&example)},
 		category: v.category, clientKind: example.From.Kind, protocol: call.Protocol,
 		before: example.Before.Text, after: example.After.Text, lostProtection: v.lostProtection, ambient: example.From.Ambient,
-		secondFault: v.secondFault, gainedMutualTLS: example.GainedMutualTLS,
+		secondFault: v.secondFault, gainedMutualTLS: example.GainedMutualTLS, bypassedGateway: v.bypassedGateway,
 		observedRequest: v.observedRequest, isUnknown: v.missing.Reason != "", isAssumed: v.isAssumed,
 	}
 	if call.Host == traffic.Unregistered && !v.Request.Source.External { // one finding for all unknown hosts

@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"slices"
 
 	networking "istio.io/api/networking/v1alpha3"
@@ -67,6 +68,21 @@ func (c *classifier) skipEgressGateway(v *verdict) {
 	if routed {
 		v.category = ignored
 	}
+}
+
+// checkEgressBypass reports requests that still reach an external host, but no longer through their egress gateway.
+func (*classifier) checkEgressBypass(v *verdict) {
+	if v.category == broken || v.category == uncertain || !bypassesEgress(&v.Before, &v.After) {
+		return
+	}
+	v.category = cmp.Or(v.category, rerouted)
+	v.bypassedGateway = reach.WorkloadName(v.Before.EgressGateway)
+}
+
+// bypassesEgress is false for requests that fail instead, or that go to a service inside the mesh.
+func bypassesEgress(base, other *reach.Summary) bool {
+	direct := func(s *reach.Summary) float64 { return s.External - s.ViaEgress }
+	return increased(other.ViaEgress, base.ViaEgress) && increased(direct(base), direct(other))
 }
 
 // isRouteDestination reports whether a VirtualService routes to a host.

@@ -58,7 +58,9 @@ func isRerouted(base, other *reach.Summary) bool {
 // Other differences do not matter: a new weight is no cause of a denial. It returns nil if the traces show no symptom.
 func repairTest(v *verdict, base *dataplane.Network) func(*reach.Client, *dataplane.Network) bool {
 	candidates := symptoms
-	if v.category == rerouted {
+	if v.bypassedGateway != "" && v.category != passthrough {
+		candidates = []symptom{bypassesEgress}
+	} else if v.category == rerouted {
 		candidates = []symptom{isRerouted}
 	}
 	first := slices.IndexFunc(candidates, func(has symptom) bool { return has(&v.Before, &v.traced) })

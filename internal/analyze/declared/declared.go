@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
 // Reasons for the failures that the configuration shows without a trace. Acceptance files store them.
@@ -37,6 +38,9 @@ type Failure struct {
 	// Evidence shows where the client of a dependency names the host.
 	Evidence []result.KnownClient
 }
+
+// IsAssumed reports whether only an assumed sidecar shows the failure.
+func (f *Failure) IsAssumed() bool { return f.Client != nil && unseen.IsSidecar(f.Client.Pod) }
 
 // Routes returns the new routes that do not work, and the routes that the change hides.
 func Routes(ctx context.Context, base, head *dataplane.Network) ([]*Failure, error) {
@@ -79,7 +83,11 @@ func (c *checker) newRoutes(base *checker) (failures []*Failure) {
 			continue
 		}
 		f := c.check(r)
-		if f != nil && !slices.ContainsFunc(earlier[r.requests], func(old *route) bool { return base.check(old) != nil }) {
+		alreadyFailed := func(old *route) bool {
+			before := base.check(old)
+			return before != nil && (f.IsAssumed() || !before.IsAssumed())
+		}
+		if f != nil && !slices.ContainsFunc(earlier[r.requests], alreadyFailed) {
 			failures = append(failures, f.of(r, result.NewRoute))
 		}
 	}

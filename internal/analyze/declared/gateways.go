@@ -180,7 +180,7 @@ func publicHosts(r *route) []string {
 
 func (c *checker) whyNotServed(r *route, gateway snapshot.Key) (cause result.Cause) {
 	name, own := gateway.Namespace+"/"+gateway.Name, r.VirtualService.Ref()
-	if c.isAbsentGateway(gateway) {
+	if IsAbsentGateway(c.Network, gateway) {
 		return result.Cause{Object: own, Field: "spec.gateways", Text: "Gateway " + name + " does not exist"}
 	}
 	for _, s := range c.servers()[name] {
@@ -201,11 +201,11 @@ func (c *checker) whyNotServed(r *route, gateway snapshot.Key) (cause result.Cau
 	return cause
 }
 
-// isAbsentGateway also recognizes a reference that lacks the Gateway's namespace.
-func (c *checker) isAbsentGateway(key snapshot.Key) bool {
-	answer := c.MeshInventory().Object(key)
+// IsAbsentGateway reports whether a reference to a Gateway is a mistake, such as one that lacks the Gateway's namespace.
+func IsAbsentGateway(n *dataplane.Network, key snapshot.Key) bool {
+	answer := n.MeshInventory().Object(key)
 	hasName := func(g *snapshot.Config[*networking.Gateway]) bool {
 		return g.Ref().Name == key.Name && !g.Placeholder()
 	}
-	return answer.Presence == inventory.Absent || answer.Missing() && slices.ContainsFunc(c.Mesh.Views[0].Gateways, hasName)
+	return answer.Presence == inventory.Absent || answer.Missing() && slices.ContainsFunc(n.Mesh.Views[0].Gateways, hasName)
 }

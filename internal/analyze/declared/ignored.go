@@ -112,19 +112,25 @@ func (c *checker) attachment(object *snapshot.Routing, host string) (served bool
 	return served, gateway
 }
 
+// ParentKey returns the Gateway with the name and namespace of a route's parent.
+func ParentKey(object *snapshot.Routing, parent gatewayv1.ParentReference) snapshot.Key {
+	key := snapshot.Key{Kind: snapshot.GatewayKind, Namespace: object.Namespace, Name: string(parent.Name)}
+	if parent.Namespace != nil {
+		key.Namespace = string(*parent.Namespace)
+	}
+	return key
+}
+
 // knowsParents reports whether the input decides if Istio's Gateways accept a route.
 func (c *checker) knowsParents(object *snapshot.Routing) bool {
 	for _, parent := range dataplane.ParentsOf(object) {
-		key := snapshot.Key{Kind: snapshot.GatewayKind, Namespace: object.Namespace, Name: string(parent.Name)}
-		if parent.Namespace != nil {
-			key.Namespace = string(*parent.Namespace)
-		}
+		key := ParentKey(object, parent)
 		if parent.Kind != nil && *parent.Kind != "Gateway" || c.Inventory().AttachmentDoubt(c.Mesh.Snapshot, object.Key(), key) != "" {
 			return false
 		}
 		isIstio := func(g *snapshot.Config[*networking.Gateway]) bool { return inventory.KeyOf(g.Ref()) == key }
 		gateway := snapshot.Find(c.Mesh.Snapshot.Routing, key)
-		if gateway == nil && !c.isAbsentGateway(key) {
+		if gateway == nil && !IsAbsentGateway(c.Network, key) {
 			return false
 		}
 		if gateway != nil && (gateway.Placeholder() || !slices.ContainsFunc(c.Mesh.Views[0].Gateways, isIstio)) {

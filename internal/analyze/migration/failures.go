@@ -294,6 +294,8 @@ func describeChange(c *result.CallChange) string {
 	request := fmt.Sprintf("%s %s:%d%s from %s", cmp.Or(c.Call.Method, "Connections to"), c.Call.Host, c.Call.Port, c.Call.Path,
 		cmp.Or(client, "a client without a proxy"))
 	switch {
+	case c.BypassedGateway != "":
+		return request + " would bypass the egress gateway " + c.BypassedGateway + "."
 	case c.LostProtection != "":
 		return request + " would be allowed: " + c.LostProtection + "."
 	case c.Admitted():

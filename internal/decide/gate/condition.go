@@ -48,7 +48,9 @@ var namedConditions = []Condition{
 		return requestsTo(d, func(c *result.CallChange) bool { return c.Declaration != nil }, "do not work as the change declares")
 	}},
 	{"rerouted", requests, func(d *result.Diff) string {
-		return requestsTo(d, (*result.CallChange).Rerouted, "are routed to a different service")
+		bypasses := func(c *result.CallChange) bool { return c.BypassedGateway != "" }
+		moves := func(c *result.CallChange) bool { return c.Rerouted() && !bypasses(c) }
+		return join(requestsTo(d, moves, "are routed to a different service"), requestsTo(d, bypasses, "bypass the egress gateway"))
 	}},
 	{"admitted", requests, func(d *result.Diff) string {
 		return requestsTo(d, (*result.CallChange).Admitted, "were denied and are now allowed")

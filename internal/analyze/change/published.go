@@ -1,0 +1,66 @@
+package change
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/hostname"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+)
+
+// weighPublishedHost handles a VirtualService for a public host that gains its forgotten spec.gateways.
+// Sidecars had its routes only by default, so their loss is a potential failure unless a client is known.
+func (c *classifier) weighPublishedHost(v *verdict) {
+	if v.category != broken || v.Client.Kind != reach.Workload || v.Destination.Service != "" {
+		return
+	}
+	before, after := v.Client.Pods[reach.Base], v.Client.Pods[reach.Head]
+	if !before.HasProxy() || !after.HasProxy() {
+		return
+	}
+	route := defaultMeshRoute(before.Proxy().View, v.Request.Host, v.Before.Worst)
+	if route == nil || !isOnlyForGateways(after.Proxy().View, route, v.Request.Host) {
+		return
+	}
+	isStandIn := !slices.Contains(c.Clients, v.Client) // for an observed client that the input lacks
+	if !isStandIn && c.witnesses.Declared(v.request(), v.Clients).Empty() && c.witnesses.Observed(v.request(), v.Clients).Empty() {
+		v.category = unused
+	}
+}
+
+// defaultMeshRoute returns the VirtualService without spec.gateways that routes a request. It returns nil if a service has the host.
+func defaultMeshRoute(view *mesh.View, host string, path *dataplane.Path) *mesh.VirtualService {
+	if view.OfCluster(host) || len(view.ServicesByHost(host)) > 0 {
+		return nil
+	}
+	coversHost := func(svc *mesh.Service) bool { return hostname.Within(host, svc.Host) }
+	for _, vs := range routesOf(view, host) {
+		if len(vs.Spec.GetGateways()) == 0 && path.UsesRouteOf(vs) && !slices.ContainsFunc(view.Services, coversHost) {
+			return vs
+		}
+	}
+	return nil
+}
+
+// isOnlyForGateways reports whether a Gateway serves a host with the new version of a VirtualService, and sidecars do not.
+func isOnlyForGateways(view *mesh.View, earlier *mesh.VirtualService, host string) bool {
+	routes := routesOf(view, host)
+	i := slices.IndexFunc(routes, func(vs *mesh.VirtualService) bool { return vs.Key() == earlier.Key() })
+	if i < 0 || slices.Contains(routes[i].Spec.GetGateways(), "mesh") {
+		return false
+	}
+	accepts := func(pattern string) bool { return hostname.Within(host, pattern[strings.Index(pattern, "/")+1:]) }
+	for _, gateway := range view.Gateways {
+		if !slices.Contains(routes[i].Spec.GetGateways(), gateway.Namespace+"/"+gateway.Name) {
+			continue
+		}
+		for _, server := range gateway.Spec.GetServers() {
+			if slices.ContainsFunc(server.GetHosts(), accepts) {
+				return true
+			}
+		}
+	}
+	return false
+}
