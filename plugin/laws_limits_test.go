@@ -146,7 +146,11 @@ func TestHeadlessPortBecomesHTTP(t *testing.T) {
 func TestGatewayWithoutSelector(t *testing.T) {
 	working := replacedOnce(t, ingressFeature, "selector: {app: ingress}, ", "")
 	broken := replacedOnce(t, working, "www.", "new.")
+	denyAll := meshtest.Object("EnvoyFilter", "shop/deny", "configPatches: [{applyTo: HTTP_FILTER, match: {context: SIDECAR_INBOUND}, "+
+		"patch: {operation: INSERT_FIRST, value: {name: deny, typed_config: "+
+		"{'@type': type.googleapis.com/envoy.extensions.filters.http.rbac.v3.RBAC, rules: {action: ALLOW}}}}}]")
 	runLawCases(t, istioOnly.of(lawMesh), []lawCase{
+		{name: "filter for unknown pods", base: working, head: working + denyAll, want: noVerdict},
 		{name: "added", head: working},
 		{name: "harmless", base: working, head: replacedOnce(t, working, "10s", "20s")},
 		{name: "broken", base: working, head: broken, want: breaks},
@@ -182,6 +186,10 @@ func TestAdviceForChanges(t *testing.T) {
 		{
 			name: "renamed Gateway", base: ingressFeature, head: strings.ReplaceAll(ingressFeature, "public", "outer"),
 			pattern: `1\. apply Gateway edge/outer 2\. apply VirtualService shop/site 3\. delete Gateway edge/public`,
+		},
+		{ // istiod ignores one of two TLS servers with the same host
+			name: "renamed TLS Gateway", base: egressFeature, head: strings.ReplaceAll(egressFeature, "outbound", "outer"),
+			pattern: "No safe order was found", absent: "Suggested order",
 		},
 		{
 			name: "pods before their route", head: newPods + replacedOnce(t, canaryFeature, "v2", "v3"),

@@ -223,6 +223,8 @@ func (m *markdown) order() {
 	}
 	if reason := m.view.Order.Unsafe; reason != "" {
 		entries = append(entries, "- **No order is safe:** "+plain(reason)+"\n")
+	} else if len(entries) > 0 && len(m.view.Order.Steps) == 0 {
+		entries = append(entries, "- "+noOrderText+"\n")
 	} else {
 		for _, step := range m.view.stepTexts() {
 			entries = append(entries, plain(step)+"\n")

@@ -143,10 +143,13 @@ func (v *diffView) orderSection() htmlreport.Section {
 		table.Add(htmlreport.Text(v.hazardText(h)))
 	}
 	section := table.Section("")
-	if v.Order.Unsafe != "" {
+	switch {
+	case v.Order.Unsafe != "":
 		section.Text = "No order is safe: " + v.Order.Unsafe
-	} else if len(v.Order.Steps) > 0 {
+	case len(v.Order.Steps) > 0:
 		section.Listings = []htmlreport.Listing{{Title: "Suggested order", Code: strings.Join(v.stepTexts(), "\n"), Open: true}}
+	case len(v.Order.Hazards) > 0:
+		section.Text = noOrderText
 	}
 	return section
 }
