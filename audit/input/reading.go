@@ -185,8 +185,8 @@ func (c *comparison) readPath(ctx context.Context, name string) (*reading, error
 	if err == nil && reportAmong(files) != "" {
 		err = fmt.Errorf("%s: a %s cannot be read from a pipe. Save it to a file", name, reportAmong(files))
 	}
-	if err == nil && nothingIn(files) && (len(files.Missing) == 0 || from.hint(name) != "") {
-		err = fmt.Errorf("no mesh resources found in %s%s", name, from.hint(name))
+	if err == nil && nothingIn(files) && (len(files.Missing) == 0 || from.hint(name) != nil) {
+		err = withHint("no mesh resources found in "+name, from.hint(name))
 	}
 	if err != nil {
 		return nil, err
@@ -288,6 +288,7 @@ func (c *comparison) readTree(ctx context.Context, r *reading) (*reading, error)
 	from.Rendering.Generator.Revision = r.revision
 	from.Rendering.MayBeBroken = isBase
 	from.Rendering.Submodules = r.submodules
+	from.Rendering.ChangedFiles = c.changedFiles(ctx)
 	from.Rendering.Downloads, from.Rendering.CacheDir = c.Rendering.Downloads, c.Rendering.CacheDir
 	c.shareHosts(&from.Rendering, isBase)
 	from.Cache = c.cache
@@ -334,7 +335,7 @@ func (c *comparison) checkNames() error {
 	base, head := c.baseRead, c.headRead
 	for _, name := range base.missing {
 		if slices.Contains(head.missing, name) {
-			return fmt.Errorf("the path %q has no manifests in %s or %s%s", name, base.label, head.label, c.hint(name))
+			return withHint(fmt.Sprintf("the path %q has no manifests in %s or %s", name, base.label, head.label), c.hint(name))
 		}
 	}
 	for _, r := range []*reading{base, head} {

@@ -53,3 +53,19 @@ func (out *parsed) skipInvalidGuess() {
 		return !d.Kept
 	})
 }
+
+// skipExcluded lists the invalid documents and templates of excluded files as skipped, instead of reporting them.
+func (r *Result) skipExcluded(skipInvalid func(file string) bool) {
+	for i, p := range r.Passed {
+		if p.Why == Template && skipInvalid(p.Source.File) {
+			r.Passed[i] = Passed{Source: p.Source, Why: Excluded}
+		}
+	}
+	r.Diagnostics = slices.DeleteFunc(r.Diagnostics, func(d result.Diagnostic) bool {
+		skip := d.Blocking() && skipInvalid(d.Source.File)
+		if skip {
+			r.Passed = append(r.Passed, Passed{Source: d.Source, Why: Excluded})
+		}
+		return skip
+	})
+}

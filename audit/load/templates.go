@@ -68,6 +68,9 @@ func (r *Result) addTemplateFile(file render.File) {
 		switch {
 		case !slices.ContainsFunc(r.Objects, isOutput):
 			r.Passed = append(r.Passed, Passed{Source: doc.Source, Why: Template, Object: object, document: text, advice: toRender})
+			key := source.Significant(text)
+			copyIsUndeployed, hasCopy := r.Rendering.UndeployedTemplates[key]
+			r.Rendering.UndeployedTemplates[key] = file.IsUndeployed && (copyIsUndeployed || !hasCopy)
 		case render.DeclaresTraffic(doc.Text): // the output is analyzed, but an edit might not have reached it yet
 			r.Rendering.Unanalyzed = append(r.Rendering.Unanalyzed, render.Unanalyzed{
 				Object: result.Ref{Kind: "File", Name: file.Name, Source: doc.Source}, Digest: source.Digest(source.Significant(text)),

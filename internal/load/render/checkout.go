@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/gitcache"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
@@ -107,11 +108,9 @@ func (s *step) deployedFromOtherURL(dir source.Path, url string) bool {
 
 // enter claims the directory that a controller deploys. It reports false if --exclude matches the directory.
 func (s *step) enter(dir source.Path, how claim) (bool, error) {
-	for at := dir; at != dir.Root() && dir.Root().Contains(at) && !at.Contains(s.entry.top); at = at.Dir() {
-		if s.excluded(s.entry.top, at) {
-			s.skipped = append(s.skipped, Skipped{dir.String(), Excluded})
-			return false, nil
-		}
+	if s.excludedWithParents(s.entry.top, dir) {
+		s.skipped = append(s.skipped, Skipped{dir.String(), Excluded})
+		return false, nil
 	}
 	if _, err := dir.Stat(); err != nil {
 		return false, err
@@ -124,6 +123,7 @@ func (s *step) enter(dir source.Path, how claim) (bool, error) {
 func (s *step) omitRepository(url, name string, inputs ...any) {
 	digest := source.Digest(url, name, s.targetNamespace, inputs)
 	s.omitManifests(release.Release{Repository: url, Digest: digest}, inOtherRepository(url, name))
+	s.setTopic(effect.OtherRepositoryTopic)
 }
 
 func inOtherRepository(url, name string) string {

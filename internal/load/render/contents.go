@@ -107,6 +107,8 @@ type part struct {
 	rivals       []*part // they define one of its resources differently
 	// dependencies are the Flux Kustomizations that it waits for.
 	dependencies []source.ID
+	// needsDecision marks a problem that init reports. Excluding the part ends the problem, so only the user may do that.
+	needsDecision bool
 }
 
 func newPart(e *entry) *part {

@@ -27,6 +27,8 @@ const (
 	// withheldExceptApps is withheld for the directory of an Application. Other Applications can be stored below it.
 	withheldExceptApps
 	compared // it is not rendered, but an Unanalyzed part covers its content
+	// clusterRoot marks a directory that is deployed on its own, so withholding a directory above it has no effect on it.
+	clusterRoot
 
 	read = readByBuild | readByController
 )
@@ -55,6 +57,9 @@ func (c claims) include(e *entry) bool {
 	for key := e.key; key != slashpath.Dir(key); key = slashpath.Dir(key) {
 		if c[key]&withheld != 0 || c[key]&withheldExceptApps != 0 && !slices.ContainsFunc(e.controllers, isArgo) {
 			return true
+		}
+		if c[key]&clusterRoot != 0 {
+			break
 		}
 	}
 	return c[e.key]&read != 0
@@ -197,6 +202,9 @@ func (r *run) explore(ctx context.Context, e *entry) {
 	deploysEntry, deployed := map[*step]bool{}, map[result.Source]*step{}
 	for _, s := range r.follow(ctx, seeds, &r.candidates) {
 		e.claims.merge(s.claims)
+		if dir := s.enclosedCluster(); !dir.IsZero() {
+			e.claims.add(dir.Key(), clusterRoot)
+		}
 		r.released.add(s)
 		deploysEntry[s.seed()] = deploysEntry[s.seed()] || s.claims[e.key]&read != 0
 		if s.parent != nil {

@@ -217,7 +217,11 @@ func (s *step) omitUnavailable(r release.Release, chart helm.Reference, inBase b
 		return
 	}
 	r.DownloadFailed = failed
-	if s.omit(r, result.Unmodelled, text); failed && !r.MayBeIstio() { // Istio's charts are translated from their values
+	s.omit(r, result.Unmodelled, text)
+	if !failed && s.store.HasAddress(chart) {
+		s.setTopic(effect.NotDownloadedTopic)
+	}
+	if failed && !r.MayBeIstio() { // Istio's charts are translated from their values
 		reason := "The download of its chart failed."
 		if s.Base == nil {
 			reason = "The chart that it used before the change could not be downloaded."

@@ -79,7 +79,7 @@ func (s *selection) allExcept(dir source.Path) (out Choice, ok bool) {
 		if !dir.Contains(at) {
 			continue
 		}
-		if s.needed[at.Key()] {
+		if p := s.partOf[e]; s.needed[at.Key()] || p != nil && p.needsDecision {
 			return out, false
 		}
 		for !s.needed[at.Dir().Key()] {

@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
@@ -95,6 +96,7 @@ func (s *step) standaloneChart(ctx context.Context) {
 	if optional && len(docs) > 0 {
 		s.assume("no Helm release refers to this chart, so the chart was rendered with its default values in namespace %s. "+
 			"To set its values or namespace, add the chart to the \"releases\" list in .mesh-audit.yaml.", cmp.Or(in.Namespace, s.Namespace))
+		s.setTopic(effect.DefaultValuesTopic)
 	} else if optional && !s.failed() && !s.releases[len(s.releases)-1].Rendered {
 		s.skipped = append(s.skipped, Skipped{e.path.Join("templates").String(), Templates})
 	}
@@ -124,6 +126,7 @@ func (s *step) omitChart(r release.Release, reason string) {
 	s.docs, s.releases, s.gaps, s.charts = nil, nil, nil, nil
 	s.omit(r, result.Unmodelled,
 		reason+", so the chart was not analyzed. To include the chart, pass it with -f or add it to the \"releases\" list in .mesh-audit.yaml.")
+	s.setTopic(effect.UnreleasedChartTopic)
 }
 
 // omitRedundantCharts drops an unreferenced chart if manifests define the same resources. Those are its rendered

@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
@@ -152,6 +153,9 @@ func (s *step) omit(r release.Release, kind result.GapKind, text string) {
 	s.releases, s.gaps = append(s.releases, r), append(s.gaps, r.Gap)
 }
 
+// setTopic classifies the gap that the step reported last.
+func (s *step) setTopic(topic result.GapTopic) { s.gaps[len(s.gaps)-1].Topic = topic }
+
 func (s *step) assume(format string, args ...any) {
 	s.gaps = append(s.gaps, result.Gap{Kind: result.Assumed, Object: s.object, Text: withoutCredentials(fmt.Sprintf(format, args...))})
 }
@@ -276,6 +280,7 @@ func (s *step) build(ctx context.Context, b *kustomize.Build) ([]source.Document
 	b.Network, b.Hosts = b.Network || s.store.Downloads != nil, s.store.Hosts
 	b.Chart = func(chart kustomize.Chart) ([]source.Document, bool) { return s.kustomizeChart(ctx, &chart) }
 	b.Skip = s.skipsBuild
+	b.OmitResource = s.skipInvalidResource
 	first := len(s.releases)
 	out, err := b.Run(ctx, s.Pool)
 	s.use(out.Inputs...)
@@ -294,6 +299,9 @@ func (s *step) build(ctx context.Context, b *kustomize.Build) ([]source.Document
 			s.reportDownload(r.Object, url, url, remote.Cause, kustomize.IsTemporary(remote.Cause))
 		}
 		s.omitManifests(r, "remote resource "+url+" was not downloaded or analyzed. "+advice)
+		if remote.Cause == nil {
+			s.setTopic(effect.NotDownloadedTopic)
+		}
 		if remote.Cause != nil && s.Base != nil && s.Base.downloaded[s.key()] && !out.Downloaded {
 			s.fail(fmt.Errorf("cannot build the kustomization %s without the remote resource %s", b.Dir, url))
 		}

@@ -18,6 +18,8 @@ type Comparison struct {
 	BaseIsCheckout, HeadIsCheckout bool
 	// InheritsInject reports that the injected namespaces were listed for another cluster, so the input can lack them.
 	InheritsInject bool
+	// HasSiblings reports that the command also checks other environments.
+	HasSiblings bool
 	// KeepsMoves keeps the removed resources that might be deployed from a source that cannot be read, with a blocking gap.
 	KeepsMoves bool
 	// Trial is zero in the first comparison. Loading both sides sets Trials to those that apply to the input.

@@ -59,7 +59,10 @@ func (r *Result) isSameIn(paired *source.PairedTree) bool {
 			_, _ = fs.ReadFile(paired, skipped.Name) // an error counts as a difference
 		}
 	}
-	return paired.Same() && len(r.Missing) == 0 && !slices.ContainsFunc(r.Files, func(f File) bool { return f.Err != nil }) &&
+	if !paired.Same() || r.Summary.hasChangedSubdirectory() {
+		return false
+	}
+	return len(r.Missing) == 0 && !slices.ContainsFunc(r.Files, func(f File) bool { return f.Err != nil }) &&
 		!slices.ContainsFunc(r.Gaps, func(g result.Gap) bool {
 			return g.Blocking() && g.Kind != result.Unread || effect.IsFailedDownload(g)
 		})

@@ -78,7 +78,12 @@ func (c *Checked) unselected(found Parts) (out []Part) {
 
 // environments returns the environments to check. The comparison must not have selected one.
 func (c *comparison) environments() (checked Checked) {
-	pathsOf := func(f *File) []string { return slices.Concat(f.Values("filename"), f.Values("kustomize")) }
+	pathsOf := func(f *File) []string {
+		if f.hasOnlyReleases() {
+			return f.releasePaths()
+		}
+		return slices.Concat(f.Values("filename"), f.Values("kustomize"))
+	}
 	hasAny := func(v *Version, f *File) bool {
 		return slices.ContainsFunc(pathsOf(f), func(name string) bool {
 			return v.tree == nil || strings.ContainsAny(name, "*?[{") || v.has(c.places, name)

@@ -76,3 +76,22 @@ func parseValues(node *yaml.Node, r *render.DeclaredRelease) error {
 	}
 	return nil
 }
+
+// hasOnlyReleases reports an environment that has no paths, so that its own releases are its input.
+func (f File) hasOnlyReleases() bool {
+	return f.isEnvironment && !f.inheritsReleases && len(f.Releases) > 0 && len(f.values["filename"])+len(f.values["kustomize"]) == 0
+}
+
+// releasePaths returns the charts and values files of the releases. The path of a remote chart does not exist.
+func (f File) releasePaths() (paths []string) {
+	dir := slashpath.Dir(f.Name)
+	for i := range f.Releases {
+		paths = append(paths, slashpath.Join(dir, f.Releases[i].Chart))
+		for _, values := range f.Releases[i].Values {
+			if values.File != "" {
+				paths = append(paths, slashpath.Join(dir, values.File))
+			}
+		}
+	}
+	return paths
+}

@@ -44,9 +44,10 @@ type File struct {
 	Name   string              // absolute, or relative to the current directory
 	values map[string][]string // as written, so that 1.30 does not become 1.3
 
-	Releases      []render.DeclaredRelease
-	environments  map[string]*File
-	isEnvironment bool
+	Releases         []render.DeclaredRelease
+	environments     map[string]*File
+	isEnvironment    bool
+	inheritsReleases bool // from the top level
 }
 
 // Values returns the values of a key, with paths made relative to the current directory.

@@ -75,7 +75,7 @@ func (c *comparison) droppedPaths(sides *input.Sides) (gaps []result.Gap) {
 			isDirectChild := slashpath.Dir(name) == dir && hasManifestExtension(name)
 			return err == nil && filepath.IsLocal(relative) && (relative == "." || sides.Recursive || isDirectChild)
 		}
-		dropped := c.Head.has(c.places, name) && !slices.ContainsFunc(current, includes)
+		dropped := c.Head.has(c.places, name) && !slices.ContainsFunc(current, includes) && !slices.Contains(c.Head.releasePaths(), name)
 		if !dropped && sides.BaseInput.Recursive && !sides.Recursive && slices.Contains(previousFiles, name) {
 			name = c.unreadSubdirectory(name, current)
 			dropped = name != ""

@@ -17,6 +17,7 @@ type Sources struct {
 	Unchecked   []string // the other environments
 	Manifests   []string // the paths of -f and -k, which can include a snapshot
 	Generated   bool     // --render prints manifests
+	Releases    bool     // the environment consists of Helm releases
 	Demo        string
 	On          string // the mesh that the manifests are overlaid on
 	Base, Head  string // the versions of a comparison
@@ -25,8 +26,8 @@ type Sources struct {
 	Traffic     []TrafficFile // of the setting
 }
 
-// HasManifests reports whether the input includes files or the output of --render.
-func (s *Sources) HasManifests() bool { return len(s.Manifests) > 0 || s.Generated }
+// HasManifests reports whether the input includes files, Helm releases or the output of --render.
+func (s *Sources) HasManifests() bool { return len(s.Manifests) > 0 || s.Generated || s.Releases }
 
 // ReadsStdin reports whether the input includes standard input, which another command cannot read again.
 func (s *Sources) ReadsStdin() bool {
@@ -46,6 +47,7 @@ func sourcesOf(environment string, sides *input.Sides) Sources {
 	s := Sources{
 		Environment: environment, Manifests: slices.Concat(sides.Filenames, sides.AllKustomizations()),
 		Generated: sides.Rendering.Generator.Command != "", Demo: sides.Demo, On: sides.On, Base: sides.Base, Head: sides.Head,
+		Releases: sides.Rendering.OnlyReleases,
 	}
 	s.Cluster = s.On == Live || s.On == "" && s.Demo == "" && !s.HasManifests()
 	for _, remote := range slices.Concat(sides.Remotes, sides.BaseRemotes, sides.HeadRemotes) {
@@ -122,6 +124,7 @@ func (r *Request) applyInput(file File, environment string) error {
 		return err
 	}
 	r.noteApplied(file, flags)
+	sides.Rendering.OnlyReleases = file.hasOnlyReleases()
 	paths := sourcesOf(environment, sides)
 	if environment != "" && !paths.HasManifests() {
 		return file.NoFilesError(environment)

@@ -41,7 +41,8 @@ func IsInvalid(err error) bool {
 
 // NoFilesError reports that an environment selects no input.
 func (f File) NoFilesError(name string) error {
-	return Invalidf(`%s: environment %s has no files. Set its "filename" or "kustomize" key, or specify -f or --render`, f.Name, name)
+	return Invalidf(`%s: environment %s has no files. Set its "filename", "kustomize" or "releases" key, or specify -f or --render`,
+		f.Name, name)
 }
 
 func isNamespace(name string) bool { return len(validation.IsDNS1123Label(name)) == 0 }

@@ -143,6 +143,19 @@ func (c *Chart) DropUnusedFiles(values *Values) {
 	maps.DeleteFunc(c.Files, func(name string, _ []byte) bool { return !loadedByHelm.MatchString(name) })
 }
 
+// DropFailedTemplates removes the templates that Helm's error names, if mayDrop accepts their paths. It reports whether it removed any.
+func (c *Chart) DropFailedTemplates(failure *TemplateError, mayDrop func(file string) bool) bool {
+	before := len(c.Files)
+	maps.DeleteFunc(c.Files, func(name string, data []byte) bool {
+		if data == nil || strings.HasPrefix(path.Base(name), "_") { // other templates need the helpers
+			return false
+		}
+		file := c.file(name).String()
+		return (slices.Contains(failure.Invalid, file) || strings.Contains(failure.Message, name+":")) && mayDrop(file)
+	})
+	return len(c.Files) < before
+}
+
 var loadedByHelm = regexp.MustCompile(`^(templates/|charts/|(Chart|values|requirements)\.(yaml|lock)$)`)
 
 func (s *Store) addChart(ctx context.Context, chart *Chart, prefix string, dir source.Path) error {

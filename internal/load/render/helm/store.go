@@ -219,6 +219,13 @@ func (s *Store) Failure(ref Reference) error {
 	return err
 }
 
+// HasAddress reports whether the input shows where to download a chart.
+func (s *Store) HasAddress(ref Reference) bool {
+	ref = s.normalize(ref)
+	_, err := ref.URL()
+	return err == nil
+}
+
 // Unavailable explains that a chart is missing and how to supply it.
 func (s *Store) Unavailable(ref Reference) string {
 	ref = s.normalize(ref)

@@ -38,6 +38,8 @@ type Build struct {
 	// Skip, if set, can limit the output to the list of inputs. It is called only if all inputs are known without building.
 	// The error is that of a build that is certain to fail.
 	Skip func(files map[string][]byte, err error) bool
+	// OmitResource, if set, selects the local resources to build without.
+	OmitResource func(source.Path) bool
 }
 
 // Chart is a helmCharts entry.

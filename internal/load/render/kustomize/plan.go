@@ -129,6 +129,7 @@ func (p *plan) add(k *kustomization, namespace string) {
 	dir := k.file.Dir()
 	k.namespace, k.visiting = cmp.Or(namespace, k.Namespace), true
 	p.byDir[dir.Key()], p.kustomizations = k, append(p.kustomizations, k)
+	k.Resources = slices.DeleteFunc(k.Resources, func(name string) bool { return p.omitLocal(dir, name) })
 	for _, list := range []*[]string{&k.Resources, &k.Components, &k.Generators, &k.Transformers, &k.Validators} {
 		*list = slices.DeleteFunc(*list, func(name string) bool { return p.omitRemote(k, name) })
 		for i, name := range *list {
@@ -300,6 +301,12 @@ func isRemote(dir source.Path, name string) bool {
 		return false
 	}
 	return strings.Contains(name, "://") || !dir.Join(name).IsFile()
+}
+
+func (p *plan) omitLocal(dir source.Path, name string) bool {
+	omit := p.build.OmitResource != nil && !isRemote(dir, name) && p.build.OmitResource(dir.Join(name))
+	p.partial = p.partial || omit
+	return omit
 }
 
 func (p *plan) omitRemote(k *kustomization, name string) bool {

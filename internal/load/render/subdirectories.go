@@ -1,0 +1,121 @@
+package render
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+)
+
+// subdirectory is a directory that the walk skips without -R. Only a comparison looks inside it.
+type subdirectory struct {
+	run       *run
+	path, top source.Path
+}
+
+// gitChanges returns the changed files, if Git can list them.
+func (s *Summary) gitChanges() (names []string, known bool) {
+	if s.changedFiles == nil {
+		return nil, false
+	}
+	names, err := s.changedFiles()
+	return names, err == nil
+}
+
+// candidates returns the manifests, at any depth, that might have changed. With Git, it does not read the directory.
+func (d subdirectory) candidates() (files []source.Path) {
+	changed, known := d.run.out.Summary.gitChanges()
+	for _, name := range changed {
+		file := d.run.open(name)
+		if IsManifestName(name) && d.path.Contains(file) && !d.run.excludedWithParents(d.top, file) {
+			files = append(files, file)
+		}
+	}
+	if known {
+		return files
+	}
+	_ = d.path.Walk(func(file source.Path, isDir bool) bool { // nothing is known to deploy an unreadable directory
+		isIncluded := !d.run.excluded(d.top, file) && !d.run.isLocal(d.top, file, isDir)
+		if isIncluded && !isDir && IsManifestName(file.Base()) {
+			files = append(files, file)
+		}
+		return isIncluded
+	})
+	return files
+}
+
+func (s *Summary) hasChangedSubdirectory() bool {
+	return slices.ContainsFunc(s.subdirectories, func(d subdirectory) bool { return len(d.candidates()) > 0 })
+}
+
+// accountsFor reports whether a file is read through another path, or is known not to be deployed.
+func (s *Summary) accountsFor(file source.Path) bool {
+	return s.hasEntry(file.Key()) || s.referenced.include(&entry{key: file.Key()}) || s.analyzes(file)
+}
+
+// skippedManifests returns the mesh manifests in the subdirectories of one side that nothing else accounts for.
+func (c *Change) skippedManifests(side *Summary) (parts []Unanalyzed) {
+	readers := slices.Concat([]*Summary{c.Base, c.Head}, c.Remotes)
+	affectsMesh := func(doc source.Document) bool { return weightOf(&doc) > 0 || isController(doc) }
+	for _, dir := range side.subdirectories {
+		for _, file := range dir.candidates() {
+			if slices.ContainsFunc(readers, func(s *Summary) bool { return s != nil && s.accountsFor(file) }) {
+				continue
+			}
+			text, err := file.Read()
+			isLinked := slices.ContainsFunc(dir.run.entries, func(e *entry) bool { return e.mayBeLink && bytes.Equal(e.text, text) })
+			if err != nil || isLinked || !bytes.Contains(text, []byte("apiVersion")) { // only one side might have the file
+				continue
+			}
+			if !isMeshManifest.Match(text) && !slices.ContainsFunc(source.Split(file.String(), text), affectsMesh) {
+				continue
+			}
+			object := fileRef(file.String())
+			if side.Relocate != nil {
+				side.Relocate(&object.Source)
+			}
+			parts = append(parts, Unanalyzed{
+				Object: object, Digest: source.Digest(source.Significant(string(text))),
+				Reason: `The file is in a subdirectory. To include it, specify -R. ` + orExclude,
+			})
+		}
+	}
+	return parts
+}
+
+// accountForSubdirectories adds the changed manifests of skipped subdirectories to the result of Account.
+func (c *Change) accountForSubdirectories(gaps []result.Gap, unused []UnusedFile) ([]result.Gap, []UnusedFile) {
+	var before []Unanalyzed
+	after := c.skippedManifests(c.Head)
+	if c.SeesRemovals || len(after) > 0 {
+		before = c.skippedManifests(c.Base)
+	}
+	skipped := UnanalyzedGaps(before, after, c.SeesRemovals, c.MayAffect)
+	unused = slices.DeleteFunc(unused, func(file UnusedFile) bool {
+		return slices.ContainsFunc(skipped, func(gap result.Gap) bool { return gap.Object.Name == file.Name })
+	})
+	if !c.HasSiblings || c.Head.changedFiles == nil {
+		return append(gaps, skipped...), unused
+	}
+	for _, gap := range skipped { // another environment might read the file
+		unused = append(unused, UnusedFile{Name: gap.Object.Name, Relevance: MayBeDeployed, Gap: gap})
+	}
+	return gaps, append(unused, effect.Unmatched(c.unusedUntrackedFiles(), unused, func(file UnusedFile) string { return file.Name })...)
+}
+
+// unusedUntrackedFiles complements Files, because a file is reported only if every environment lists it as unused.
+func (c *Change) unusedUntrackedFiles() (unused []UnusedFile) {
+	if c.Trees[1] == nil {
+		return nil
+	}
+	changed, _ := c.Head.gitChanges()
+	for _, name := range effect.Unmatched(changed, c.Files, strings.Clone) {
+		if IsManifestName(name) && !c.Head.analyzes(source.Open(c.Trees[1], name)) {
+			unused = append(unused, UnusedFile{Name: name})
+		}
+	}
+	return unused
+}
