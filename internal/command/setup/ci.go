@@ -19,6 +19,13 @@ import (
 // CISystems are the values of --ci.
 var CISystems = []string{"github", "gitlab"}
 
+// The files in which init writes a job.
+const (
+	gitHubWorkflow = ".github/workflows/mesh-audit.yaml"
+	gitLabPipeline = ".gitlab-ci.yml"
+	gitLabInclude  = ".gitlab/mesh-audit.yml"
+)
+
 //go:embed ci_*.tmpl
 var jobTemplates embed.FS
 
@@ -93,16 +100,16 @@ func (r *Repository) Jobs(system, version string) File {
 		job.Render = renderInput(system, r.Generator)
 		next = "In the job, install the programs that the command needs. " + next
 	}
-	name := ".github/workflows/mesh-audit.yaml"
+	name := gitHubWorkflow
 	requirement := "make mesh-audit a required status check"
 	if system == "gitlab" {
-		name = ".gitlab-ci.yml"
+		name = gitLabPipeline
 		requirement = "require pipelines to succeed"
 		next = "For merge request comments, set the CI/CD variable MESH_AUDIT_GITLAB_TOKEN. " + next
 		pipeline, _ := userfile.Read(slashpath.Join(root, name), userfile.Config) // a missing file has no job
 		job.Included = exists(slashpath.Join(root, name)) && !gitLabJob.Match(pipeline)
 		if job.Included {
-			name = ".gitlab/mesh-audit.yml"
+			name = gitLabInclude
 			next = `Add "local: ` + name + `" to the "include" list in .gitlab-ci.yml. The job joins your merge request or branch ` +
 				"pipelines. If no other job runs before a merge, change its stage. " + next
 		}

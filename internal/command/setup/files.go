@@ -40,6 +40,12 @@ func ExistingSettings(root string) string {
 	return ""
 }
 
+// IsOwnFile reports whether a path is the settings file, a job that init writes, or in the directory of traffic data and accepted changes.
+func IsOwnFile(name string) bool {
+	own := []string{settings.FileName, ".mesh-audit.yml", ".mesh-audit", gitHubWorkflow, gitLabPipeline, gitLabInclude}
+	return slices.ContainsFunc(own, func(file string) bool { return strings.Contains("/"+name+"/", "/"+file+"/") })
+}
+
 func exists(name string) bool {
 	_, err := os.Lstat(name)
 	return err == nil

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 
@@ -77,11 +76,7 @@ func (r *Repository) declares(installer *render.Installer) bool {
 // omittedCharts returns the charts that a tool installs, but that no environment renders.
 func (r *Repository) omittedCharts() (charts []string) {
 	for _, i := range r.Installers {
-		renders := func(e *Environment) bool {
-			return slices.ContainsFunc(e.files.Objects, func(o load.Object) bool {
-				return strings.HasPrefix(o.Source.File, path.Join(i.Release.Chart, "templates"))
-			})
-		}
+		renders := func(e *Environment) bool { return len(e.outputOf(i.Release.Chart)) > 0 }
 		if i.Release != nil && !r.declares(&i) && !slices.ContainsFunc(r.Environments, renders) {
 			charts = append(charts, i.Release.Chart)
 		}

@@ -50,7 +50,7 @@ type Environment struct {
 	installers []render.Installer // of its variant
 	files      *load.Result       // of the local cluster
 
-	assumesSidecars, needsDownloads bool
+	assumesSidecars, needsDownloads, lacksProxies bool
 }
 
 // Missing is an input that the analysis lacks.
@@ -63,6 +63,9 @@ type discovery struct {
 	localFiles render.LocalFiles
 	hints      []render.VersionHint
 	installers []render.Installer
+
+	lastSurvey  *render.Survey
+	lastExclude []string // of lastSurvey
 }
 
 // Discover finds the environments below root. It downloads nothing.
@@ -73,6 +76,7 @@ func Discover(ctx context.Context, root string, exclude []string) (*Repository, 
 	survey, err := d.addEnvironments(ctx, repo, exclude)
 	if err == nil && len(repo.Environments) == 0 && len(d.localFiles) > 0 { // the mesh might be the ignored output of a generator
 		d.localFiles = nil
+		d.lastSurvey = nil
 		survey, err = d.addEnvironments(ctx, repo, exclude)
 	}
 	if err != nil {
@@ -83,7 +87,8 @@ func Discover(ctx context.Context, root string, exclude []string) (*Repository, 
 	// If both a chart and plain manifests install an application, nothing shows which is in use.
 	if first := len(repo.Environments); len(survey.Replacements) > 0 && len(repo.omittedCharts()) > 0 {
 		exclude = slices.Compact(slices.Sorted(slices.Values(slices.Concat(exclude, survey.Replacements))))
-		if survey, err = d.addEnvironments(ctx, repo, exclude); err != nil {
+		_, err = d.addEnvironments(ctx, repo, exclude)
+		if err != nil {
 			return nil, err
 		}
 		for _, e := range repo.Environments[first:] {
@@ -91,12 +96,11 @@ func Discover(ctx context.Context, root string, exclude []string) (*Repository, 
 		}
 	}
 	repo.makeNamesUnique()
-	d.localFiles = nil // the trial reports the ignored manifests in an environment
-	return repo, d.tryChecks(ctx, repo, survey)
+	return repo, d.tryChecks(ctx, repo)
 }
 
 // tryChecks finds the obstacles of each environment, with the settings that init is about to write.
-func (d *discovery) tryChecks(ctx context.Context, repo *Repository, survey *render.Survey) error {
+func (d *discovery) tryChecks(ctx context.Context, repo *Repository) error {
 	if len(repo.Environments) == 0 {
 		return ctx.Err()
 	}
@@ -105,19 +109,24 @@ func (d *discovery) tryChecks(ctx context.Context, repo *Repository, survey *ren
 	if err != nil {
 		return err
 	}
-	omitted := repo.omittedCharts()
-	for _, e := range repo.Environments {
-		e.findObstacles(ctx, &trial{settings: &file, environment: e.Name, rendering: d.rendering()}, survey, omitted)
-		e.Obstacles = append(e.Obstacles, d.exclusions(ctx, &file, e.Name)...)
+	return d.findObstacles(ctx, repo, &file)
+}
+
+// survey renders the whole repository, unless the previous call did so with the same patterns.
+func (d *discovery) survey(ctx context.Context, root string, exclude []string) (_ *render.Survey, err error) {
+	exclude = slices.Compact(slices.Sorted(slices.Values(exclude)))
+	if d.lastSurvey == nil || !slices.Equal(exclude, d.lastExclude) {
+		d.lastExclude = exclude
+		d.lastSurvey, err = render.FindEnvironments(ctx, render.Options{
+			Settings: d.rendering(), Filenames: []string{root}, Recursive: true, Exclude: exclude, Namespace: "default", MayBeMissing: true,
+			Analyzed: func(string, string) bool { return true },
+		})
 	}
-	return ctx.Err()
+	return d.lastSurvey, err
 }
 
 func (d *discovery) addEnvironments(ctx context.Context, repo *Repository, exclude []string) (*render.Survey, error) {
-	survey, err := render.FindEnvironments(ctx, render.Options{
-		Settings: d.rendering(), Filenames: []string{repo.Root}, Recursive: true, Exclude: exclude, Namespace: "default", MayBeMissing: true,
-		Analyzed: func(string, string) bool { return true },
-	})
+	survey, err := d.survey(ctx, repo.Root, exclude)
 	if err != nil {
 		return nil, err
 	}
@@ -275,6 +284,7 @@ func (d *discovery) inspect(ctx context.Context, e *Environment) error {
 			e.Gateways = append(e.Gateways, proxy.Namespace+"/"+cmp.Or(workload, proxy.Name))
 		}
 	}
+	e.lacksProxies = e.Proxies == 0
 	slices.Sort(e.Gateways)
 	e.Gateways = slices.Compact(e.Gateways)
 	e.Missing = slices.Concat(e.missingMesh(files, d.hints), missingSources(files))
