@@ -248,7 +248,7 @@ func TestScopeNamesUncountedPods(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	if _, out, _ := run(t, "scope", "-f", mesh); !strings.Contains(out, "an operator creates for Kafka team-1/events") {
+	if _, out, _ := run(t, "scope", "-f", mesh, "--all"); !strings.Contains(out, "an operator creates for Kafka team-1/events") {
 		t.Errorf("the text does not name the resource:\n%s", out)
 	}
 }

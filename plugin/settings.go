@@ -51,7 +51,16 @@ func (f *inputFlags) resolve(g *global) error {
 	*f.Options = resolved.Options
 	f.on = resolved.Sources.On
 	g.sources = resolved.Sources
+	g.suggestsInit = resolved.File.Name == "" && !r.NoFile && !r.NoDefaultEnvironment
 	return g.applyCommandSettings(f.cmd, resolved.File)
+}
+
+// initHint returns a line to append to an error about missing input, or "".
+func (g *global) initHint() string {
+	if !g.suggestsInit {
+		return ""
+	}
+	return "\nTo audit a repository, first run: kubectl mesh-audit init"
 }
 
 // aboutCluster describes a command whose subject is a running cluster, unless the user names another input.

@@ -25,10 +25,7 @@ func printGaps(p *textui.Printer, list []result.Gap, all bool) {
 		return
 	}
 	p = p.Section(gapsHeading)
-	printGroup := func(group []result.Gap) {
-		g := joined(group)
-		p.Headline(gapStyles[g.Kind], gapLabels[g.Kind], gapText(g, len(group), all))
-	}
+	printGroup := func(group []result.Gap) { printAlikeGaps(p, group, all) }
 	if all {
 		for i := range list {
 			printGroup(list[i : i+1])
@@ -44,6 +41,11 @@ func printGaps(p *textui.Printer, list []result.Gap, all bool) {
 	if n := len(list) - len(listed); n > 0 {
 		p.Text(count(n, "assumption", "assumptions") + " about details missing from the input (use --all to list)")
 	}
+}
+
+func printAlikeGaps(p *textui.Printer, group []result.Gap, namePods bool) {
+	g := joined(group)
+	p.Headline(gapStyles[g.Kind], gapLabels[g.Kind], gapText(g, len(group), namePods))
 }
 
 func failedDownloads(gaps []result.Gap) []result.Gap {

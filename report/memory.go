@@ -12,12 +12,17 @@ import (
 
 // MemoryCaveat says what the memory estimates of a mesh leave out.
 func MemoryCaveat(m *result.MeshInfo) string {
+	text := memoryExclusions(m)
+	if m.Assumed == m.Proxies {
+		text += " If these manifests are only part of the mesh, add the rest with --on."
+	}
+	return text
+}
+
+func memoryExclusions(m *result.MeshInfo) string {
 	text := "Memory estimates exclude the agent, Istio's metrics and traffic."
 	if m.ZtunnelOmitted {
 		text += " ztunnel is not in the input, so it is not estimated."
-	}
-	if m.Assumed == m.Proxies {
-		text += " If these manifests are only part of the mesh, add the rest with --on."
 	}
 	return text
 }

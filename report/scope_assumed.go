@@ -16,8 +16,7 @@ func printAssumed(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 	if len(sidecars) == 0 {
 		return
 	}
-	hasRealSidecar := slices.ContainsFunc(a.Proxies, func(p result.Proxy) bool { return p.Kind == result.Sidecar && p.AssumedFor == "" })
-	if hasRealSidecar && !o.All {
+	if !listsAssumed(a, o) {
 		places := mapped(sidecars, func(p result.Proxy) string { return p.AssumedFor })
 		w.Text("Not counted: " + unseen.Sidecars(places, namedClients) + ", where the input lacks the workloads. For the sizes, use --all.")
 		return
@@ -46,6 +45,12 @@ func printAssumed(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 	printWrapped(w, rows, o.Width)
 	printOmitted(w, len(sidecars)-shown)
 	w.Blank()
+}
+
+// listsAssumed reports whether the assumed sidecars get a table, whose introduction recommends --on.
+func listsAssumed(a *result.Audit, o ScopeOptions) bool {
+	hasRealSidecar := slices.ContainsFunc(a.Proxies, func(p result.Proxy) bool { return p.Kind == result.Sidecar && p.AssumedFor == "" })
+	return (o.All || !hasRealSidecar) && len(unseen.SidecarsOf(a)) > 0
 }
 
 // hasOnlyAssumed reports whether an audit has sidecars to list, but no totals to divide.
