@@ -113,12 +113,8 @@ func TestLinksDetectsBrokenTargets(t *testing.T) {
 	}
 }
 
-// TestLinksReachEveryPage keeps each page of the manual one click away from the README.
+// TestLinksReachEveryPage keeps each page of the manual one click away from the README and the index.
 func TestLinksReachEveryPage(t *testing.T) {
-	readme, err := os.ReadFile("README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	pages, err := fs.Glob(os.DirFS("."), "docs/*.md")
 	if err != nil {
 		t.Fatal(err)
@@ -127,10 +123,16 @@ func TestLinksReachEveryPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	linked := links("README.md", string(readme))
-	for _, page := range slices.Concat(pages, reference) {
-		if !slices.Contains(linked, page) {
-			t.Errorf("README.md does not link to %s", page)
+	for _, index := range []string{"README.md", "docs/README.md"} {
+		text, err := os.ReadFile(index)
+		if err != nil {
+			t.Fatal(err)
+		}
+		linked := links(index, string(text))
+		for _, page := range slices.Concat(pages, reference) {
+			if page != index && !slices.Contains(linked, page) {
+				t.Errorf("%s does not link to %s", index, page)
+			}
 		}
 	}
 }
