@@ -142,7 +142,10 @@ func (b *importer) importVirtualServices(l *EgressListener, hosts *egressHosts) 
 	candidates := b.virtualServices.ordered(b.ns, meshGateway, public, b.view.Flags.UnifiedSidecarScope)
 	if b.explains {
 		for _, vs := range b.virtualServices.all[meshGateway] {
-			b.tellHiddenRoute(vs, b.ns)
+			isHidden := b.tellHiddenRoute(vs, b.ns)
+			if isHidden && l.Spec != nil && !hosts.selects(vs) {
+				b.tellUnimportedRoute(l, vs)
+			}
 		}
 	}
 	if l.Spec == nil {
@@ -182,10 +185,10 @@ func (e *egressHosts) selects(vs *mesh.VirtualService) bool {
 }
 
 // tellHiddenRoute tells that exportTo hides a VirtualService from a namespace.
-func (s *Scoper) tellHiddenRoute(vs *mesh.VirtualService, ns string) {
+func (s *Scoper) tellHiddenRoute(vs *mesh.VirtualService, ns string) (isHidden bool) {
 	list := vs.ExportTo
 	if slices.Contains(list, exportPublic) || !slices.Contains(list, exportNone) && slices.Contains(namespacesOf(list, vs.Namespace), ns) {
-		return
+		return false
 	}
 	r := result.Reason{Rule: "VIS-5", Word: "exportTo", Object: vs.Ref(), Field: vs.Field("spec.exportTo"),
 		Text: "exportTo " + strconv.Quote(strings.Join(list, ",")) + " hides the VirtualService from namespace " + ns}
@@ -195,6 +198,7 @@ func (s *Scoper) tellHiddenRoute(vs *mesh.VirtualService, ns string) {
 	for _, host := range vs.Spec.GetHosts() {
 		s.rec.Excluded(host, r)
 	}
+	return true
 }
 
 // tellUnimportedRoute tells that a listener's hosts do not import a VirtualService.

@@ -170,3 +170,19 @@ func TestGatewayWithoutRoute(t *testing.T) {
 		}
 	}
 }
+
+func TestBothBlockersOfRoute(t *testing.T) {
+	ask := func(exportTo, imports string) result.HostGroup {
+		manifests := workloads + entry("shop/rates", "rates.example") + object("Sidecar", "shop/default", "egress: [{hosts: ["+imports+"]}]") +
+			object("VirtualService", "stock/a", "hosts: [a.example], exportTo: ["+exportTo+"]",
+				"http: [{route: [{destination: {host: rates.example}}]}]")
+		row, _ := rowOf(t, manifests, "a.example", "shop/web")
+		return row
+	}
+	if row := ask(".", "./*"); row.Because.Word != "exportTo" || row.Also.Object.Kind != "Sidecar" {
+		t.Errorf("want exportTo and the Sidecar: %+v", row)
+	}
+	if ask("shop", "./*").Knows || ask(".", "./*, stock/*").Knows || !ask("shop", "./*, stock/*").Knows {
+		t.Error("want the host only after both edits")
+	}
+}

@@ -70,6 +70,14 @@ func (r *recording) unusedVirtualHosts(manifests *snapshot.Snapshot) map[string]
 			}
 		}
 	}
+	for _, vs := range manifests.VirtualServices { // a gateway's host has no port in the mesh
+		for _, host := range vs.Spec.GetHosts() {
+			gateways := vs.Spec.GetGateways()
+			if len(gateways) > 1 && slices.Contains(gateways, "mesh") {
+				addPort(host, 0)
+			}
+		}
+	}
 	return unused
 }
 

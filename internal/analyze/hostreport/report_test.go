@@ -75,6 +75,16 @@ func TestRows(t *testing.T) {
 		"not imported": {
 			public + object("Sidecar", "stock/default", "egress: [{hosts: [./*]}]"), host, "stock/items", "", "does not import",
 		},
+		"gateway's host on port 80": {
+			public + door + object("Service", "stock/items", "selector: {app: items}, ports: [{name: http, port: 9080}]") +
+				strings.Replace(routeTo("www.example", itemsHost), "[door]", "[door, mesh]", 1),
+			itemsHost, "shop/web", "rds cds knows", "no Sidecar applies",
+		},
+		"filtered target of an alias": {
+			public + door + filteringIstiod + object("Service", "edge/alias", "type: ExternalName, ports: [{port: 80}], externalName: "+host) +
+				routeTo("www.example", "alias"),
+			host, "edge/door", "rds NC", "alias.edge",
+		},
 		"TCP port":              {strings.Replace(public, "HTTP", "TCP", 1), host, "stock/items", "lds cds knows", "no Sidecar applies"},
 		"route for a host":      {public + door + routeTo("www.example", host), "www.example", "edge/door", "rds knows", "defines routes"},
 		"route to a host":       {public + door + routeTo("www.example", host), host, "edge/door", "rds cds knows", "a gateway receives"},

@@ -2,9 +2,12 @@
 package routespec
 
 import (
+	"slices"
+
 	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
@@ -39,4 +42,17 @@ func appendSourceLabels[M interface{ GetSourceLabels() map[string]string }](all 
 		}
 	}
 	return all
+}
+
+// BoundToGateways returns the routes that name a gateway. If no service has one of their hosts, its clients are outside the mesh.
+func BoundToGateways(views []*mesh.View) map[result.Ref]bool {
+	bound := map[result.Ref]bool{}
+	for _, view := range views {
+		for _, vs := range view.VirtualServices {
+			if slices.ContainsFunc(vs.Spec.GetGateways(), func(name string) bool { return name != "mesh" }) {
+				bound[vs.Ref()] = true
+			}
+		}
+	}
+	return bound
 }
