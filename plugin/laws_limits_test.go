@@ -88,6 +88,75 @@ func TestOnlyCorrectedGatewaysPass(t *testing.T) {
 	})
 }
 
+// The old Gateway might exist in the cluster, so a route that the new Gateway does not serve can lose its clients.
+func TestCorrectedGatewayMustServeTheRoute(t *testing.T) {
+	moved := func(name, old, replacement string, want int) lawCase {
+		head := replacedOnce(t, ingressFeature, old, replacement)
+		return lawCase{name: name, base: replacedOnce(t, head, "edge/public", "infra/public"), head: head, want: want}
+	}
+	const host = "www.example.com"
+	runLawCases(t, lawMesh, []lawCase{
+		moved("other host", "*.example.com", "*.example.org", noVerdict),
+		moved("other namespace", "*.example.com", "./*.example.com", noVerdict),
+		moved("own namespace", "*.example.com", "shop/*.example.com", passes),
+		moved("other protocol", "protocol: HTTP", "protocol: TCP", noVerdict),
+		moved("not exported", "gateways:", "exportTo: [.], gateways:", noVerdict),
+		moved("one of two hosts", host, host+"', 'www.example.org", noVerdict),
+		moved("also a Service's host", host, host+"', 'web", passes),
+		{
+			name: "forgotten Gateway for another namespace", base: replacedOnce(t, ingressFeature, "gateways: [edge/public], ", ""),
+			head: replacedOnce(t, ingressFeature, "*.example.com", "office/*.example.com"), conditions: "lost", want: breaks,
+		},
+	})
+}
+
+func TestNewEgressRouteThroughUnknownGateway(t *testing.T) {
+	// Without its Namespace, the input might have only some of the Gateways in infra.
+	other := strings.NewReplacer(", api.bank.example", "", "namespace: edge", "namespace: infra").Replace(egressGateway)
+	through := func(gateway string) string {
+		return strings.ReplaceAll(replacedOnce(t, egressFeature, egressGateway, ""), "edge/outbound", gateway)
+	}
+	hop := func(name, gateway, destination string) string {
+		return meshtest.Object("VirtualService", name, "hosts: [api.bank.example]", "gateways: ["+gateway+"]",
+			"tls: ["+egressHop(gateway, destination)+"]")
+	}
+	unknown := through("infra/partners")
+	split := egressEntry + hop("shop/in", "mesh", "egress.edge.svc.cluster.local") + hop("shop/out", "infra/partners", "api.bank.example")
+	const quiet, rule = "^No new failures", "[MA1027]"
+	runLawCases(t, lawMesh, []lawCase{{name: "first Gateway", head: unknown, pattern: quiet}})
+	runLawCases(t, lawMesh+meshtest.Namespaces("infra")+other, []lawCase{{name: "whole namespace", head: unknown, want: breaks}})
+	runLawCases(t, lawMesh+other, []lawCase{
+		{name: "second Gateway", head: unknown, pattern: quiet, absent: rule},
+		{name: "no workloads", head: unknown, part: noWorkloads, pattern: quiet, absent: rule},
+		{name: "two VirtualServices", head: split, pattern: quiet, absent: rule},
+		{name: "mistyped", head: through("infra/outbond"), want: breaks, pattern: "MA1027"},
+		{name: "no namespace", head: through("outbound"), want: breaks, pattern: "MA1027"},
+		{name: "not exported", head: replacedOnce(t, unknown, "gateways: [mesh, ", "exportTo: [.], gateways: [mesh, "), want: breaks},
+		{
+			name: "entry not exported", head: replacedOnce(t, unknown, "resolution: DNS", "resolution: DNS, exportTo: [.]"),
+			want: breaks, pattern: "Next: Update ServiceEntry shop/bank.*not exported to namespace edge",
+		},
+		{name: "entry exported", head: replacedOnce(t, unknown, "resolution: DNS", "resolution: DNS, exportTo: [., edge]"), pattern: quiet},
+		{name: "unrelated Gateway", head: through("infra/outbound") + publicRoute("shop/site", "*", "web"), want: breaks},
+	})
+	write(t, "mesh.yaml", lawMesh+other+unknown)
+	status, stdout, stderr := run(t, "lint", "-f", "mesh.yaml")
+	if status != passes || strings.Contains(stdout, rule) || !strings.Contains(stdout, "infra/partners is not in the input") {
+		t.Errorf("lint must be inconclusive:\n%s%s", stdout, stderr)
+	}
+}
+
+func TestAdviceForHTTPHostThatTheGatewayLacks(t *testing.T) {
+	plaintext := strings.NewReplacer("443", "80", "name: tls", "name: http", "protocol: TLS", "protocol: HTTP", "tls: [", "http: [",
+		"tls: {mode: PASSTHROUGH}, ", "", ", sniHosts: [api.bank.example]", "")
+	broken := plaintext.Replace(replacedOnce(t, egressFeature, "maps.example, api.bank.example", "maps.example"))
+	const advice = "Next: Add api.bank.example to the hosts of Gateway edge/outbound"
+	runLawCases(t, plaintext.Replace(lawMesh), []lawCase{
+		{name: "real clients", head: broken, want: breaks, pattern: advice},
+		{name: "assumed clients", head: broken, part: noWorkloads, want: noVerdict, pattern: advice},
+	})
+}
+
 func TestForgottenGatewaysWithObservedClient(t *testing.T) {
 	t.Chdir(t.TempDir())
 	base := lawMesh + replacedOnce(t, ingressFeature, "gateways: [edge/public], ", "")

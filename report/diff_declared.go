@@ -87,6 +87,8 @@ func unreachableStep(c *result.CallChange, clients string) string {
 		return "Remove the label or annotation that excludes the pods of " + refText(blocker.Object) + " from the mesh."
 	case blocker.Word == result.CauseNoRules:
 		return "Allow the requests of " + clients + " in " + ownAllowPolicy + "."
+	case blocker.Requires.Kind == "Gateway":
+		return "Add " + hostOfCall(c) + " to the hosts of " + refText(blocker.Requires) + ", or correct " + refText(own.Object) + "."
 	case remedy(blocker) != "":
 		return "Correct " + refText(own.Object) + ", or " + remedy(blocker) + "."
 	case kind == "AuthorizationPolicy", kind == "NetworkPolicy":

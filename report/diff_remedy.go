@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
 // causeWith returns the first cause of a failure that has a keyword, or the zero value.
@@ -38,7 +39,7 @@ func remedy(blocker result.Cause) string {
 	switch {
 	case blocker.Requires.Kind == "ReferenceGrant":
 		return "add a ReferenceGrant for " + refName(blocker.Object) + " in namespace " + blocker.Requires.Namespace
-	case !blocker.Requires.IsZero():
+	case blocker.Requires.Kind == snapshot.GatewayKind:
 		return "allow the route in a listener of " + refText(blocker.Requires)
 	case blocker.Word == result.CauseUnknownSubset && blocker.Object.Kind != "DestinationRule":
 		return "define the subset in a DestinationRule for " + refText(blocker.Object)

@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"net/netip"
@@ -92,7 +93,7 @@ func setRequirements(head *mesh.Mesh, changes []result.CallChange) {
 	for i := range changes {
 		for j := range changes[i].Why {
 			c := &changes[i].Why[j]
-			c.Requires = required[result.Cause{Object: c.Object, Field: c.Field}]
+			c.Requires = cmp.Or(c.Requires, required[result.Cause{Object: c.Object, Field: c.Field}])
 		}
 	}
 }

@@ -77,7 +77,7 @@ func (x *explainer) unbound(r *follow.Round) []result.Cause {
 		case len(vs.Dropped) > 0:
 			out = append(out, x.causes.IgnoredDelegates(vs)...)
 		case len(known) > 0:
-			out = append(out, known...)
+			out = append(out, x.withRejectingGateway(r, vs, known)...)
 		default:
 			out = append(out, unmatched(vs)...)
 		}
@@ -91,6 +91,22 @@ func (x *explainer) unbound(r *follow.Round) []result.Cause {
 		})
 	}
 	return out
+}
+
+// withRejectingGateway adds the Gateway to the causes about a VirtualService's hosts, if no server on the port accepts those hosts.
+func (x *explainer) withRejectingGateway(r *follow.Round, vs *mesh.VirtualService, causes []result.Cause) []result.Cause {
+	servers := slices.DeleteFunc(x.serversOn(r), func(s *scope.Server) bool {
+		return !slices.Contains(vs.Spec.GetGateways(), s.GatewayName())
+	})
+	if len(servers) == 0 || slices.ContainsFunc(servers, func(s *scope.Server) bool { return len(s.Common(vs)) > 0 }) {
+		return causes
+	}
+	for i := range causes {
+		if c := &causes[i]; c.Object == vs.Ref() && c.Field == "spec.hosts" {
+			c.Requires = servers[0].Gateway.Ref()
+		}
+	}
+	return causes
 }
 
 // taking are the Gateways whose servers the route configuration is for that took a call.

@@ -169,7 +169,7 @@ type Cause struct {
 	Field  string `json:"field,omitempty"`
 	Word   string `json:"word,omitempty"` // stable keyword for the kind of cause, such as "exportTo"; may be empty
 	Text   string `json:"text"`
-	// In a diff, the Gateway that rejects the route, or the ReferenceGrant that it lacks. A missing ReferenceGrant has no name.
+	// The Gateway that rejects the route or, in a diff, the ReferenceGrant that it lacks. A missing ReferenceGrant has no name.
 	Requires Ref `json:"requires,omitzero"`
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/declared"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
@@ -18,11 +19,13 @@ type assumedFailures struct {
 	enabled bool
 	altered []*result.Input // the routes and Gateways that the change removes or alters
 	gaps    effect.Gaps
+
+	attachments *declared.Attachments // of the head
 }
 
 // newAssumedFailures returns a check that finds nothing for a cluster export, or for a state between the base and the head.
 func (a *Analysis) newAssumedFailures(head *dataplane.Network) *assumedFailures {
-	f := &assumedFailures{Analysis: a, base: a.networks[reach.Base]}
+	f := &assumedFailures{Analysis: a, base: a.networks[reach.Base], attachments: declared.NewAttachments(head)}
 	if head != a.networks[reach.Head] || f.base.Mesh.Snapshot.Whole() {
 		return f
 	}

@@ -2,7 +2,6 @@ package change
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
@@ -21,7 +20,7 @@ func (c *classifier) weighPublishedHost(v *verdict) {
 		return
 	}
 	route := defaultMeshRoute(before.Proxy().View, v.Request.Host, v.Before.Worst)
-	if route == nil || !isOnlyForGateways(after.Proxy().View, route, v.Request.Host) {
+	if route == nil || !c.isOnlyForGateways(after.Proxy().View, route, v.Request.Host) {
 		return
 	}
 	isStandIn := !slices.Contains(c.Clients, v.Client) // for an observed client that the input lacks
@@ -45,22 +44,11 @@ func defaultMeshRoute(view *mesh.View, host string, path *dataplane.Path) *mesh.
 }
 
 // isOnlyForGateways reports whether a Gateway serves a host with the new version of a VirtualService, and sidecars do not.
-func isOnlyForGateways(view *mesh.View, earlier *mesh.VirtualService, host string) bool {
+func (c *classifier) isOnlyForGateways(view *mesh.View, earlier *mesh.VirtualService, host string) bool {
 	routes := routesOf(view, host)
 	i := slices.IndexFunc(routes, func(vs *mesh.VirtualService) bool { return vs.Key() == earlier.Key() })
 	if i < 0 || slices.Contains(routes[i].Spec.GetGateways(), "mesh") {
 		return false
 	}
-	accepts := func(pattern string) bool { return hostname.Within(host, pattern[strings.Index(pattern, "/")+1:]) }
-	for _, gateway := range view.Gateways {
-		if !slices.Contains(routes[i].Spec.GetGateways(), gateway.Namespace+"/"+gateway.Name) {
-			continue
-		}
-		for _, server := range gateway.Spec.GetServers() {
-			if slices.ContainsFunc(server.GetHosts(), accepts) {
-				return true
-			}
-		}
-	}
-	return false
+	return c.attachments.Gateways(earlier.Key(), host).Len() > 0
 }

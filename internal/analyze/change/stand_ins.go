@@ -57,7 +57,7 @@ type standInRequest struct {
 func newStandIns(c *classifier) *standIns {
 	s := &standIns{classifier: c, results: map[standInRequest]bool{}}
 	separate := &classifier{ // its gaps are not reported
-		Comparison: c.Comparison, ctx: c.ctx, egress: c.egress, lostCallouts: c.lostCallouts, witnesses: c.witnesses,
+		Comparison: c.Comparison, ctx: c.ctx, egress: c.egress, lostCallouts: c.lostCallouts, witnesses: c.witnesses, attachments: c.attachments,
 	}
 	s.applyRules = func(v *verdict) {
 		for _, rule := range outcomeRules {

@@ -10,7 +10,9 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
@@ -31,7 +33,7 @@ type Failure struct {
 	Host    string // the full name, or a wildcard
 	Request dataplane.Request
 	Client  *dataplane.Pod // nil if no proxy has the route
-	// Paths are those of the request. Without them, Reason and Cause describe the failure.
+	// Paths are those of the request. Without them, Reason and Cause describe the failure. With them, Cause is optional.
 	Paths  []dataplane.Path
 	Reason result.OutcomeReason
 	Cause  result.Cause
@@ -62,11 +64,13 @@ type checker struct {
 	servers  func() map[string][]server
 	clients  func() map[string]map[dependency.Client]*dataplane.Pod
 	searches map[searchKey]*search
+	scopers  map[*mesh.View]*scope.Scoper
 }
 
 func newChecker(ctx context.Context, n *dataplane.Network, hosts map[string]bool) *checker {
 	c := &checker{Network: n, ctx: ctx, routes: listRoutes(n.Mesh, hosts), searches: map[searchKey]*search{}}
-	c.servers = sync.OnceValue(c.listServers)
+	c.scopers = map[*mesh.View]*scope.Scoper{}
+	c.servers = NewAttachments(n).servers
 	c.clients = sync.OnceValue(c.listClients)
 	markHidden(c.routes)
 	return c

@@ -26,9 +26,9 @@ type server struct {
 }
 
 // listServers indexes the servers by the name that VirtualServices use for their Gateway.
-func (c *checker) listServers() map[string][]server {
+func listServers(n *dataplane.Network) map[string][]server {
 	servers, scopers, seen := map[string][]server{}, map[*mesh.View]*scope.Scoper{}, map[string]bool{}
-	for _, pod := range c.Pods() {
+	for _, pod := range n.Pods() {
 		if !pod.IsGateway() || seen[reach.WorkloadName(pod)] {
 			continue
 		}
@@ -61,6 +61,12 @@ func (s server) imports(r *route) bool {
 	return slices.ContainsFunc(s.scoper.GatewayVirtualServices(s.pod.Namespace, s.GatewayName()), func(vs *mesh.VirtualService) bool {
 		return vs.Key() == r.VirtualService.Key()
 	})
+}
+
+// uses reports whether the server applies a route to the hosts that both have.
+func (s server) uses(r *route) bool {
+	redirects := s.HTTPSRedirect() && !s.Protocol.IsTLS()
+	return !redirects && s.routeType() == r.scheme && r.appliesToPort(int(s.Spec.GetPort().GetNumber())) && s.imports(r)
 }
 
 // routeType returns the type of routes that the server uses.
@@ -103,10 +109,9 @@ func (c *checker) checkAtGateway(r *route) *Failure {
 // gatewayRequests returns an example for each way in which an external client can reach a route.
 func (c *checker) gatewayRequests(r *route) (examples []dataplane.Request) {
 	for _, s := range c.servers()[r.gateway] {
-		host, port := s.hostFor(r), int(s.Spec.GetPort().GetNumber())
-		redirects := s.HTTPSRedirect() && !s.Protocol.IsTLS()
+		host := s.hostFor(r)
 		forProxies := s.AutoPassthrough() || s.Spec.GetTls().GetMode() == networking.ServerTLSSettings_ISTIO_MUTUAL
-		if host == "" || redirects || forProxies || s.routeType() != r.scheme || !r.appliesToPort(port) || !s.imports(r) {
+		if host == "" || forProxies || !s.uses(r) {
 			continue
 		}
 		request := c.example(r)
@@ -180,7 +185,7 @@ func publicHosts(r *route) []string {
 
 func (c *checker) whyNotServed(r *route, gateway snapshot.Key) (cause result.Cause) {
 	name, own := gateway.Namespace+"/"+gateway.Name, r.VirtualService.Ref()
-	if IsAbsentGateway(c.Network, gateway) {
+	if c.IsAbsentGateway(gateway) {
 		return result.Cause{Object: own, Field: "spec.gateways", Text: "Gateway " + name + " does not exist"}
 	}
 	for _, s := range c.servers()[name] {
@@ -199,13 +204,4 @@ func (c *checker) whyNotServed(r *route, gateway snapshot.Key) (cause result.Cau
 		}
 	}
 	return cause
-}
-
-// IsAbsentGateway reports whether a reference to a Gateway is a mistake, such as one that lacks the Gateway's namespace.
-func IsAbsentGateway(n *dataplane.Network, key snapshot.Key) bool {
-	answer := n.MeshInventory().Object(key)
-	hasName := func(g *snapshot.Config[*networking.Gateway]) bool {
-		return g.Ref().Name == key.Name && !g.Placeholder()
-	}
-	return answer.Presence == inventory.Absent || answer.Missing() && slices.ContainsFunc(n.Mesh.Views[0].Gateways, hasName)
 }

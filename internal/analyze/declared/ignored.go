@@ -130,7 +130,7 @@ func (c *checker) knowsParents(object *snapshot.Routing) bool {
 		}
 		isIstio := func(g *snapshot.Config[*networking.Gateway]) bool { return inventory.KeyOf(g.Ref()) == key }
 		gateway := snapshot.Find(c.Mesh.Snapshot.Routing, key)
-		if gateway == nil && !IsAbsentGateway(c.Network, key) {
+		if gateway == nil && !c.IsAbsentGateway(key) {
 			return false
 		}
 		if gateway != nil && (gateway.Placeholder() || !slices.ContainsFunc(c.Mesh.Views[0].Gateways, isIstio)) {

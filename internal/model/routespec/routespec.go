@@ -21,6 +21,13 @@ func ComesFrom(vs *mesh.VirtualService, resources map[snapshot.Key]bool) bool {
 	return found
 }
 
+// IsExportedTo reports whether the proxies of a namespace can see a VirtualService.
+func IsExportedTo(vs *mesh.VirtualService, namespace string) bool {
+	return slices.ContainsFunc(vs.ExportTo, func(to string) bool {
+		return to == "*" || to == namespace || to == "." && namespace == vs.Namespace
+	})
+}
+
 // SourceLabels returns the selectors with which the matches of a VirtualService choose clients.
 func SourceLabels(spec *networking.VirtualService) (all []map[string]string) {
 	for _, route := range spec.GetHttp() {
