@@ -180,6 +180,9 @@ func (c *comparison) readPath(ctx context.Context, name string) (*reading, error
 	from.Kustomizations, from.Rendering.Releases, from.Rendering.Copy = nil, nil, true
 	from.Rendering.Generator = generator.Run{}
 	c.shareHosts(&from.Rendering, name == c.Base)
+	if name == c.Head {
+		from.Rendering.BaseDirectory = c.baseRead.summary()
+	}
 	from.Cache = c.cache
 	files, err := from.load(ctx)
 	if err == nil && reportAmong(files) != "" {
@@ -287,6 +290,9 @@ func (c *comparison) readTree(ctx context.Context, r *reading) (*reading, error)
 	}
 	from.Rendering.Generator.Revision = r.revision
 	from.Rendering.MayBeBroken = isBase
+	if !isBase && from.Rendering.Base == nil {
+		from.Rendering.BaseDirectory = c.baseRead.summary()
+	}
 	from.Rendering.Submodules = r.submodules
 	from.Rendering.ChangedFiles = c.changedFiles(ctx)
 	from.Rendering.Downloads, from.Rendering.CacheDir = c.Rendering.Downloads, c.Rendering.CacheDir

@@ -5,6 +5,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
 // Passed is a file, directory or document that was found in a directory and skipped.
@@ -54,15 +55,37 @@ func (out *parsed) skipInvalidGuess() {
 	})
 }
 
+// invalidDocument identifies a document of a file across revisions.
+type invalidDocument struct {
+	object     result.Ref // without its source
+	text       string     // only if the object has no name
+	occurrence int        // among the file's different documents for the same object
+}
+
 // skipExcluded lists the invalid documents and templates of excluded files as skipped, instead of reporting them.
-func (r *Result) skipExcluded(skipInvalid func(file string) bool) {
+func (r *Result) skipExcluded(skipInvalid func(file string, fault any) bool) {
+	texts := map[result.Ref][]string{}
+	skipDocument := func(file string, object result.Ref, text string) bool {
+		fault := invalidDocument{object: result.Ref{Kind: object.Kind, Namespace: object.Namespace, Name: object.Name}}
+		if object.Name == "" {
+			fault.text = source.Significant(text)
+			return skipInvalid(file, fault)
+		}
+		object.Source = result.Source{File: file}
+		if !slices.Contains(texts[object], text) {
+			texts[object] = append(texts[object], text)
+		}
+		fault.occurrence = slices.Index(texts[object], text)
+		return skipInvalid(file, fault)
+	}
 	for i, p := range r.Passed {
-		if p.Why == Template && skipInvalid(p.Source.File) {
+		skip := p.Why == Template && skipDocument(p.Source.File, p.Object, p.document)
+		if skip {
 			r.Passed[i] = Passed{Source: p.Source, Why: Excluded}
 		}
 	}
 	r.Diagnostics = slices.DeleteFunc(r.Diagnostics, func(d result.Diagnostic) bool {
-		skip := d.Blocking() && skipInvalid(d.Source.File)
+		skip := d.Blocking() && skipDocument(d.Source.File, d.Object, d.Document)
 		if skip {
 			r.Passed = append(r.Passed, Passed{Source: d.Source, Why: Excluded})
 		}

@@ -68,9 +68,7 @@ func (r *Result) addTemplateFile(file render.File) {
 		switch {
 		case !slices.ContainsFunc(r.Objects, isOutput):
 			r.Passed = append(r.Passed, Passed{Source: doc.Source, Why: Template, Object: object, document: text, advice: toRender})
-			key := source.Significant(text)
-			copyIsUndeployed, hasCopy := r.Rendering.UndeployedTemplates[key]
-			r.Rendering.UndeployedTemplates[key] = file.IsUndeployed && (copyIsUndeployed || !hasCopy)
+			r.recordTemplate(text, file.IsUndeployed)
 		case render.DeclaresTraffic(doc.Text): // the output is analyzed, but an edit might not have reached it yet
 			r.Rendering.Unanalyzed = append(r.Rendering.Unanalyzed, render.Unanalyzed{
 				Object: result.Ref{Kind: "File", Name: file.Name, Source: doc.Source}, Digest: source.Digest(source.Significant(text)),
@@ -78,6 +76,25 @@ func (r *Result) addTemplateFile(file render.File) {
 			})
 		}
 	}
+}
+
+// findUndeployedTemplates classifies the templates in YAML files. One beside an analyzed manifest is probably deployed with it.
+func (r *Result) findUndeployedTemplates(isUndeployed func(file string) bool) {
+	r.Rendering.UndeployedTemplates = map[string]bool{}
+	for _, p := range r.Passed {
+		if p.Why != Template || p.document == "" {
+			continue
+		}
+		isBeside := func(o Object) bool { return path.Dir(o.Source.File) == path.Dir(p.Source.File) }
+		isEncrypted := strings.Contains(p.document, encryptedValue)
+		r.recordTemplate(p.document, !isEncrypted && isUndeployed(p.Source.File) && !slices.ContainsFunc(r.Objects, isBeside))
+	}
+}
+
+func (r *Result) recordTemplate(text string, isUndeployed bool) {
+	key := source.Significant(text)
+	copyIsUndeployed, hasCopy := r.Rendering.UndeployedTemplates[key]
+	r.Rendering.UndeployedTemplates[key] = isUndeployed && (copyIsUndeployed || !hasCopy)
 }
 
 // templateObject returns the kind, namespace and name of a template, as far as they are literal.

@@ -7,8 +7,10 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
@@ -22,14 +24,19 @@ func (r *Repository) uncheckedCharts(routeCharts []string, file *settings.File) 
 	for _, chart := range routeCharts {
 		var output []load.Object
 		isDeclared := false
+		hasFailed := false
 		for _, e := range r.Environments {
 			output = append(output, e.outputOf(chart)...)
 			selected, _ := file.Select(e.Name) // the trial of the check reports the error
-			isDeclared = isDeclared || slices.ContainsFunc(selected.Releases, func(declared render.DeclaredRelease) bool {
-				return slashpath.Join(r.Root, declared.Chart) == chart
-			})
+			for i := range selected.Releases {
+				if declared := &selected.Releases[i]; slashpath.Join(r.Root, declared.Chart) == chart {
+					isDeclared = true
+					hasFailed = hasFailed || e.failsToRender(declared)
+				}
+			}
 		}
 		switch {
+		case hasFailed: // see inputObstacles
 		case len(output) == 0 && !isDeclared:
 			charts.omitted = append(charts.omitted, chart)
 		case !slices.ContainsFunc(output, isRoute):
@@ -37,6 +44,10 @@ func (r *Repository) uncheckedCharts(routeCharts []string, file *settings.File) 
 		}
 	}
 	return charts
+}
+
+func (e *Environment) failsToRender(declared *render.DeclaredRelease) bool {
+	return slices.ContainsFunc(e.files.Releases, func(r release.Release) bool { return r.Name == declared.Name && r.Gap.Kind == result.Unread })
 }
 
 // affecting returns the charts to report for an environment. Many charts have an optional route, which matters only if there is no other.

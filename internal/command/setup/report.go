@@ -37,14 +37,18 @@ func (r *Repository) Print(p *textui.Printer) {
 		}
 		e.print(p.Section("Environment " + heading))
 	}
-	if len(r.Unassigned) > 0 {
-		section := p.Section("Not in any environment")
-		section.Paragraph(some(r.Unassigned, maxPaths))
-		section.Notes(textui.Note{
-			Label: "fix", Text: "If one of these paths is deployed, add it to its environment in " + settings.FileName + ".",
-		})
-	}
+	r.printUnassigned(p)
 	p.Blank()
+}
+
+func (r *Repository) printUnassigned(p *textui.Printer) {
+	if len(r.Unassigned) == 0 {
+		return
+	}
+	section := p.Section("Not in any environment")
+	section.Paragraph(some(r.Unassigned, maxPaths))
+	section.Notes(textui.Note{Label: "fix", Text: "If one of these paths is deployed, add it to its environment in " + settings.FileName +
+		`: a chart under "releases" with its values, and other paths under "filename".`})
 }
 
 func (e *Environment) print(p *textui.Printer) {
@@ -64,7 +68,11 @@ func (e *Environment) print(p *textui.Printer) {
 		notes = append(notes, textui.Note{Label: "copied", Text: "The literal values of " + textui.Count(len(e.Releases), "release", "releases") +
 			` from scripts, Skaffold or Terraform. Add other values under "releases" in ` + settings.FileName + ", and keep the list up to date."})
 	}
-	p.Notes(slices.Concat(notes, notesFor("problem", e.Obstacles), notesFor("missing", e.Missing))...)
+	p.Notes(append(notes, e.advice()...)...)
+}
+
+func (e *Environment) advice() []textui.Note {
+	return append(notesFor("problem", e.Obstacles), notesFor("missing", e.Missing)...)
 }
 
 func notesFor(label string, list []Missing) (notes []textui.Note) {

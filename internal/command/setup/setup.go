@@ -275,6 +275,12 @@ func (d *discovery) inspect(ctx context.Context, e *Environment) error {
 			return err
 		}
 	}
+	e.describe(mesh, files, d.hints)
+	return nil
+}
+
+// describe records what a loaded environment contains and lacks.
+func (e *Environment) describe(mesh *input.Mesh, files *load.Result, hints []render.VersionHint) {
 	e.files = files
 	info := audit.Describe(mesh.Snapshot)
 	e.ControlPlanes, e.Services = info.ControlPlanes, info.Services
@@ -287,9 +293,8 @@ func (d *discovery) inspect(ctx context.Context, e *Environment) error {
 	e.lacksProxies = e.Proxies == 0
 	slices.Sort(e.Gateways)
 	e.Gateways = slices.Compact(e.Gateways)
-	e.Missing = slices.Concat(e.missingMesh(files, d.hints), missingSources(files))
+	e.Missing = slices.Concat(e.missingMesh(files, hints), missingSources(files))
 	e.needsDownloads = slices.ContainsFunc(e.Missing, func(m Missing) bool { return m.Remedy == allowDownloads })
-	return nil
 }
 
 func (e *Environment) versionIsAssumed() bool {

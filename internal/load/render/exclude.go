@@ -1,6 +1,7 @@
 package render
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"path"
@@ -55,38 +56,55 @@ func (r *run) excludesMatch(glob string, match source.Path) bool {
 	return r.excludedWithParents(r.open(glob), match)
 }
 
+// invalidPart identifies an invalid part of an excluded file across revisions.
+type invalidPart struct {
+	file      string
+	isFromTop bool // file starts at the named directory, because two compared directories have different names
+	fault     any  // one of the following types, or the argument of Result.SkipInvalid
+}
+
+// The faults that rendering finds.
+type (
+	unparsableFile     struct{} // it has no valid document
+	unparsableDocument struct{ digest string }
+	failedTemplate     struct{ namespace, release string }
+	failedDeployer     struct{ controller source.ID }
+)
+
 // skipInvalid decides whether to skip an invalid part of a file that is read in spite of --exclude, because a chart or kustomization
-// deploys it. The file's valid resources stay checked, so an edit that makes the file invalid is still reported.
-func (r *run) skipInvalid(top source.Path, name string) bool {
+// deploys it. The head of a comparison skips only the parts that the base has skipped. Otherwise, a broken resource would look removed.
+func (r *run) skipInvalid(top source.Path, name string, fault any) bool {
 	if len(r.Exclude) == 0 || name == "" {
 		return false
 	}
 	file := r.open(name)
-	isExcluded := r.excluded(top, file) || r.excludedWithParents(top, file)
-	if !isExcluded || r.Base.hasOnlyValidResources(name) {
+	if r.Copy { // the named directory is the root
+		file = top.At(file.Key())
+	}
+	if !r.excluded(top, file) && !r.excludedWithParents(top, file) {
 		return false
 	}
-	r.out.Summary.skippedInvalid.Store(name, true)
+	inRepository := invalidPart{file: name, fault: fault}
+	inDirectory := invalidPart{file: file.From(top), isFromTop: true, fault: fault}
+	if r.Base.lacksInvalid(inRepository) || r.BaseDirectory.lacksInvalid(inDirectory) {
+		return false
+	}
+	r.out.Summary.skippedInvalid.Store(inRepository, true)
+	r.out.Summary.skippedInvalid.Store(inDirectory, true)
 	return true
 }
 
-func (s *Summary) hasOnlyValidResources(file string) bool {
+// lacksInvalid is false if there is no rendered input to compare with.
+func (s *Summary) lacksInvalid(part invalidPart) bool {
 	if s == nil || s.skippedInvalid == nil {
 		return false
 	}
-	if _, wasSkipped := s.skippedInvalid.Load(file); wasSkipped {
-		return false
-	}
-	for _, definitions := range s.Definitions {
-		if slices.ContainsFunc(definitions, func(d Definition) bool { return d.Source.File == file }) {
-			return true
-		}
-	}
-	return false
+	_, wasSkipped := s.skippedInvalid.Load(part)
+	return !wasSkipped
 }
 
 // invalidDocumentFilter returns the value of Result.SkipInvalid.
-func (r *run) invalidDocumentFilter(roots []*entry, steps []*step) func(file string) bool {
+func (r *run) invalidDocumentFilter(roots []*entry, steps []*step) func(file string, fault any) bool {
 	if len(r.Exclude) == 0 {
 		return nil
 	}
@@ -99,42 +117,78 @@ func (r *run) invalidDocumentFilter(roots []*entry, steps []*step) func(file str
 			tops[s.docs[i].Source.File] = s.entry.top
 		}
 	}
-	return func(file string) bool { return !tops[file].IsZero() && r.skipInvalid(tops[file], file) }
+	return func(file string, fault any) bool {
+		return !tops[file].IsZero() && r.skipInvalid(tops[file], file, fault)
+	}
 }
 
 // skipInvalidFile applies skipInvalid to an input of the step, and lists it as skipped.
-func (s *step) skipInvalidFile(name string) bool {
-	skip := s.skipInvalid(s.entry.top, name)
+func (s *step) skipInvalidFile(name string, fault any) bool {
+	skip := s.skipInvalid(s.entry.top, name, fault)
 	if record := (Skipped{name, Excluded}); skip && !slices.Contains(s.skipped, record) {
 		s.skipped = append(s.skipped, record)
 	}
 	return skip
 }
 
-// skipInvalidResource removes an excluded resource from a kustomization if it would make the whole build fail.
-func (s *step) skipInvalidResource(file source.Path) bool {
+// failsBuild reports a document that Kustomize cannot load as a resource.
+func failsBuild(doc source.Document) bool {
+	return slices.ContainsFunc(doc.Identify(), func(item source.Document) bool {
+		return item.Invalid || item.Decode(new(any)) != nil || item.Kind != "" && item.Name == ""
+	})
+}
+
+// withoutInvalidDocuments implements kustomize.Build.FilterResource. It removes the documents of an excluded file that would make
+// the whole build fail. The other documents keep their line numbers.
+func (s *step) withoutInvalidDocuments(file source.Path) (valid []byte, isFiltered bool) {
 	if len(s.Exclude) == 0 || !s.excludedWithParents(s.entry.top, file) || file.IsDir() {
-		return false
+		return nil, false
 	}
+	name := file.String()
 	text, err := file.Read()
-	isInvalid := func(doc source.Document) bool {
-		return doc.Invalid || doc.Decode(new(any)) != nil || doc.Kind != "" && doc.Name == ""
+	docs := source.Cut(name, text)
+	invalid := slices.DeleteFunc(slices.Clone(docs), func(doc source.Document) bool { return !failsBuild(doc) })
+	switch {
+	case err == nil && len(invalid) == 0:
+		return nil, false
+	case len(invalid) == len(docs):
+		return nil, s.skipInvalidFile(name, unparsableFile{})
 	}
-	if err == nil && !slices.ContainsFunc(source.Split(file.String(), text), isInvalid) {
-		return false
+	lines := slices.Collect(bytes.Lines(text))
+	for _, doc := range invalid {
+		skip := s.skipInvalidFile(name, unparsableDocument{source.Digest(source.Significant(string(doc.Text)))})
+		if !skip {
+			return nil, false
+		}
+		for i := range slices.Collect(bytes.Lines(doc.Text)) {
+			lines[doc.Source.Line-1+i] = []byte("\n")
+		}
 	}
-	return s.skipInvalidFile(file.String())
+	return bytes.Join(lines, nil), true
+}
+
+// noteInvalidResources records the files that make a build fail, and that --exclude could skip.
+func (s *step) noteInvalidResources(resources []source.Path) {
+	for _, file := range resources {
+		text, _ := file.Read() // a directory or missing file has no documents
+		if slices.ContainsFunc(source.Cut(file.String(), text), failsBuild) {
+			s.invalidResources = append(s.invalidResources, file.String())
+		}
+	}
 }
 
 // renderWithoutExcluded renders a release again without each excluded template that fails.
 func (s *step) renderWithoutExcluded(ctx context.Context, in *installation, r *release.Release) (*helm.Output, error) {
+	fault := failedTemplate{r.Namespace, r.Name}
 	for {
 		rendered, err := s.renderEnabled(ctx, in, r)
 		failure, isTemplateError := errors.AsType[*helm.TemplateError](err)
 		if !isTemplateError || failure.Assumed || len(s.Exclude) == 0 {
 			return rendered, err
 		}
-		dropped := in.Chart.DropFailedTemplates(failure, s.skipInvalidFile)
+		dropped := in.Chart.DropFailedTemplates(failure, func(file string) bool {
+			return s.skipInvalidFile(file, fault)
+		})
 		if !dropped {
 			return rendered, err
 		}
@@ -150,7 +204,7 @@ func (s *step) dropExcludedFailures() {
 		if r.Gap.Kind != result.Unread {
 			return false
 		}
-		skip := s.skipInvalidFile(r.Object.Source.File)
+		skip := s.skipInvalidFile(r.Object.Source.File, failedDeployer{s.controller.ID})
 		if skip {
 			s.gaps = slices.DeleteFunc(s.gaps, func(g result.Gap) bool { return g.Kind == result.Unread && g.Object == r.Object })
 		}

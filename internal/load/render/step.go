@@ -32,6 +32,8 @@ type step struct {
 	downloaded    bool // it built a kustomization with remote resources
 	guessed       bool // it generated Applications from incomplete parameters, so they might not exist
 
+	invalidResources []string // see noteInvalidResources
+
 	keepsSecrets bool // see helm.Request
 
 	disabled map[string]disabledRelease // by the source.Path.Key of each input
@@ -280,7 +282,7 @@ func (s *step) build(ctx context.Context, b *kustomize.Build) ([]source.Document
 	b.Network, b.Hosts = b.Network || s.store.Downloads != nil, s.store.Hosts
 	b.Chart = func(chart kustomize.Chart) ([]source.Document, bool) { return s.kustomizeChart(ctx, &chart) }
 	b.Skip = s.skipsBuild
-	b.OmitResource = s.skipInvalidResource
+	b.FilterResource = s.withoutInvalidDocuments
 	first := len(s.releases)
 	out, err := b.Run(ctx, s.Pool)
 	s.use(out.Inputs...)
@@ -315,6 +317,7 @@ func (s *step) build(ctx context.Context, b *kustomize.Build) ([]source.Document
 		s.reportDownload(s.object, b.Dir.String(), "a remote Kustomize resource", err, kustomize.IsTemporary(err))
 	}
 	if err != nil {
+		s.noteInvalidResources(out.Resources)
 		return nil, fmt.Errorf("cannot build the kustomization %s: %w", b.Dir, err)
 	}
 	if s.Tree != nil {

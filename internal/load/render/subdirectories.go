@@ -73,6 +73,9 @@ func (c *Change) skippedManifests(side *Summary) (parts []Unanalyzed) {
 			if !isMeshManifest.Match(text) && !slices.ContainsFunc(source.Split(file.String(), text), affectsMesh) {
 				continue
 			}
+			if c.isInUncheckedEnvironment(file) {
+				continue
+			}
 			object := fileRef(file.String())
 			if side.Relocate != nil {
 				side.Relocate(&object.Source)
@@ -84,6 +87,10 @@ func (c *Change) skippedManifests(side *Summary) (parts []Unanalyzed) {
 		}
 	}
 	return parts
+}
+
+func (c *Change) isInUncheckedEnvironment(file source.Path) bool {
+	return c.UncheckedEnvironments != nil && slices.ContainsFunc(c.UncheckedEnvironments(), func(s *Summary) bool { return s.analyzes(file) })
 }
 
 // accountForSubdirectories adds the changed manifests of skipped subdirectories to the result of Account.

@@ -41,6 +41,18 @@ func (f File) RenderOptions(environment string) (render.Options, error) {
 	return RenderOptionsOf(&v.Sides.Options.Options), nil
 }
 
+// uncheckedEnvironments returns the inputs of the environments other than the selected one.
+func (p *Plan) uncheckedEnvironments() (inputs []render.Options) {
+	file := &p.files.Head.File
+	for _, name := range file.WithInput(false) {
+		options, err := file.RenderOptions(name)
+		if err == nil && name != p.request.Environment { // the environment's own check reports the error
+			inputs = append(inputs, options)
+		}
+	}
+	return inputs
+}
+
 // RenderOptionsOf returns the paths of an input on disk, with the settings that render them.
 func RenderOptionsOf(o *load.Options) render.Options {
 	return render.Options{

@@ -38,8 +38,8 @@ type Build struct {
 	// Skip, if set, can limit the output to the list of inputs. It is called only if all inputs are known without building.
 	// The error is that of a build that is certain to fail.
 	Skip func(files map[string][]byte, err error) bool
-	// OmitResource, if set, selects the local resources to build without.
-	OmitResource func(source.Path) bool
+	// FilterResource, if set, can replace a local resource with a part of its text. The build omits the file if nothing remains.
+	FilterResource func(source.Path) (remaining []byte, isFiltered bool)
 }
 
 // Chart is a helmCharts entry.
@@ -60,6 +60,7 @@ type Remote struct {
 type Output struct {
 	Documents []source.Document
 	Inputs    []source.Path // the files that were read
+	Resources []source.Path // the local entries of the resources fields, unless they were filtered
 	Omitted   []Remote
 	// OmittedPatches has digests of the patches and settings that would apply to the omitted parts, by the kustomization file that lists them.
 	OmittedPatches map[string]string

@@ -129,7 +129,7 @@ func (p *plan) add(k *kustomization, namespace string) {
 	dir := k.file.Dir()
 	k.namespace, k.visiting = cmp.Or(namespace, k.Namespace), true
 	p.byDir[dir.Key()], p.kustomizations = k, append(p.kustomizations, k)
-	k.Resources = slices.DeleteFunc(k.Resources, func(name string) bool { return p.omitLocal(dir, name) })
+	k.Resources = slices.DeleteFunc(k.Resources, func(name string) bool { return p.filterLocal(dir, name) })
 	for _, list := range []*[]string{&k.Resources, &k.Components, &k.Generators, &k.Transformers, &k.Validators} {
 		*list = slices.DeleteFunc(*list, func(name string) bool { return p.omitRemote(k, name) })
 		for i, name := range *list {
@@ -180,10 +180,15 @@ func (p *plan) addFile(file source.Path) {
 	if err != nil && !slices.Contains([]string{".yaml", ".yml", ".json"}, path.Ext(file.Base())) {
 		data, err = file.ReadRaw(userfile.Config) // a generator's binary file
 	}
-	if err == nil {
-		err = source.CheckAliases(file.String(), data)
-	}
 	if err != nil {
+		p.fail(err)
+		return
+	}
+	p.addText(file, data)
+}
+
+func (p *plan) addText(file source.Path, data []byte) {
+	if err := source.CheckAliases(file.String(), data); err != nil {
 		p.fail(err)
 		return
 	}
@@ -303,10 +308,24 @@ func isRemote(dir source.Path, name string) bool {
 	return strings.Contains(name, "://") || !dir.Join(name).IsFile()
 }
 
-func (p *plan) omitLocal(dir source.Path, name string) bool {
-	omit := p.build.OmitResource != nil && !isRemote(dir, name) && p.build.OmitResource(dir.Join(name))
-	p.partial = p.partial || omit
-	return omit
+// filterLocal applies Build.FilterResource to an entry of the resources field.
+func (p *plan) filterLocal(dir source.Path, name string) (omit bool) {
+	if p.build.FilterResource == nil || isRemote(dir, name) {
+		return false
+	}
+	file := dir.Join(name)
+	remaining, isFiltered := p.build.FilterResource(file)
+	if !isFiltered {
+		p.out.Resources = append(p.out.Resources, file)
+		return false
+	}
+	p.partial = true
+	if len(remaining) == 0 {
+		return true
+	}
+	p.out.Inputs = append(p.out.Inputs, file)
+	p.addText(file, remaining)
+	return false
 }
 
 func (p *plan) omitRemote(k *kustomization, name string) bool {
