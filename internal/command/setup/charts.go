@@ -47,7 +47,9 @@ func (r *Repository) uncheckedCharts(routeCharts []string, file *settings.File) 
 }
 
 func (e *Environment) failsToRender(declared *render.DeclaredRelease) bool {
-	return slices.ContainsFunc(e.files.Releases, func(r release.Release) bool { return r.Name == declared.Name && r.Gap.Kind == result.Unread })
+	return slices.ContainsFunc(e.files.Releases, func(r release.Release) bool {
+		return r.Name == declared.Name && r.Gap.Kind == result.Unread
+	})
 }
 
 // affecting returns the charts to report for an environment. Many charts have an optional route, which matters only if there is no other.
