@@ -18,7 +18,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/hostreport"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
@@ -45,7 +44,8 @@ type sent struct {
 
 // unusedVirtualHosts returns the virtual hosts on port 80 whose host has only other ports. The recorded clusters show most ports.
 // The recorded manifests add those without a cluster, as of a hidden or ExternalName Service.
-func (r *recording) unusedVirtualHosts(manifests *snapshot.Snapshot) map[string]bool {
+func (r *recording) unusedVirtualHosts(m *mesh.Mesh) map[string]bool {
+	manifests := m.Snapshot
 	unused := map[string]bool{}
 	addPort := func(host string, port int) {
 		if _, isSeen := unused[host+":80"]; !isSeen || port == 80 {
@@ -59,11 +59,17 @@ func (r *recording) unusedVirtualHosts(manifests *snapshot.Snapshot) map[string]
 		}
 	}
 	for _, svc := range manifests.Services {
+		if !m.Views[0].Selected(svc.Namespace) {
+			continue
+		}
 		for _, port := range svc.Spec.Ports {
 			addPort(meshtest.ServiceHost(svc.Namespace+"/"+svc.Name), int(port.Port))
 		}
 	}
 	for _, entry := range manifests.ServiceEntries {
+		if !m.Views[0].Reads(&entry.Meta) {
+			continue
+		}
 		for _, host := range entry.Spec.GetHosts() {
 			for _, port := range entry.Spec.GetPorts() {
 				addPort(host, int(port.GetNumber()))
@@ -177,7 +183,7 @@ func TestAnswersEqualIstiods(t *testing.T) {
 				return slices.Contains(want.Unstable, struct{ Namespace, Proxy string }{p.Namespace, p.Name})
 			})
 			computed := predict(t, string(unzip(t, name+".yaml.gz")), want.IstioVersion)
-			want.unused = want.unusedVirtualHosts(computed.Mesh().Snapshot)
+			want.unused = want.unusedVirtualHosts(computed.Mesh())
 			reporter := hostreport.New(computed)
 			for _, spelling := range hostsOf(computed.Mesh()) {
 				host, found := reporter.Find(spelling)
