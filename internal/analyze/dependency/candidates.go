@@ -7,6 +7,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 )
 
@@ -45,7 +46,7 @@ func (c *SidecarCheck) Candidates(proxy *mesh.Proxy, s *scope.Scope, line *Obser
 			list = append(list, Candidate{Host: svc.Host, InCluster: true})
 		case !inCluster && !line.Answered && isFoundByName(proxy, svc.Service, port.Protocol) && c.Omits(s, proxy, r):
 			// If the proxy would only forward passthrough traffic, an import cannot repair it.
-			if line.LoggedBlackHole || c.needsProxy(proxy, r) {
+			if line.LoggedBlackHole || dataplane.IsAllocated(address) || c.needsProxy(proxy, r, line.Host) {
 				list = append(list, Candidate{Host: svc.Host})
 			}
 		}

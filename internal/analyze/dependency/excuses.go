@@ -96,7 +96,7 @@ func (c *SidecarCheck) weigh(r Record, all []Record, proxy *mesh.Proxy, s *scope
 	case !r.Passthrough, r.Undated:
 	case r.Quiet >= EndedAfter:
 		o.Excuse = Ended
-	case !passesThrough(s), c.needsProxy(proxy, r):
+	case !passesThrough(s), c.needsProxy(proxy, r, ""):
 	case slices.ContainsFunc(all, showsAnswer):
 		o.Excuse = Harmless
 	case r.ResponseUnknown:
@@ -123,10 +123,11 @@ func passesThrough(s *scope.Scope) bool {
 }
 
 // needsProxy reports whether importing a host would add mutual TLS, a route or a DestinationRule's TLS, or whether that is unknown.
-func (c *SidecarCheck) needsProxy(proxy *mesh.Proxy, r Record) bool {
+// The PROXY protocol counts too. address is the one that the client connects to, or "" if it is unknown.
+func (c *SidecarCheck) needsProxy(proxy *mesh.Proxy, r Record, address string) bool {
 	all := c.Unscoped(proxy)
 	svc := all.Service(r.Host)
-	if svc == nil || IsPlaceholder(svc.Service) || svc.Resolution == mesh.Alias || redirects(svc.Service) {
+	if svc == nil || IsPlaceholder(svc.Service) || svc.Resolution == mesh.Alias || redirects(svc.Service, address) {
 		return true
 	}
 	matchesHost := func(pattern string) bool { return hostname.Overlap(pattern, r.Host) }
@@ -136,6 +137,9 @@ func (c *SidecarCheck) needsProxy(proxy *mesh.Proxy, r Record) bool {
 	var policy *networking.TrafficPolicy
 	if rule := all.DestinationRule(svc.Service, proxy); rule != nil {
 		policy = rule.Spec.GetTrafficPolicy()
+	}
+	if policy.GetProxyProtocol() != nil {
+		return true
 	}
 	return slices.ContainsFunc(svc.Ports, func(port mesh.Port) bool {
 		if r.Port != 0 && r.Port != port.Number {
@@ -149,7 +153,7 @@ func (c *SidecarCheck) needsProxy(proxy *mesh.Proxy, r Record) bool {
 }
 
 // redirects reports a ServiceEntry that sends traffic to another address or port than the client uses.
-func redirects(svc *mesh.Service) bool {
+func redirects(svc *mesh.Service, address string) bool {
 	if svc.Entry == nil {
 		return false
 	}
@@ -157,7 +161,9 @@ func redirects(svc *mesh.Service) bool {
 	changesPort := func(p *networking.ServicePort) bool {
 		return p.GetTargetPort() != 0 && p.GetTargetPort() != p.GetNumber()
 	}
-	isOtherEndpoint := func(e *networking.WorkloadEntry) bool { return e.GetAddress() != svc.Host || len(e.GetPorts()) > 0 }
+	isOtherEndpoint := func(e *networking.WorkloadEntry) bool {
+		return e.GetAddress() != svc.Host && e.GetAddress() != address || len(e.GetPorts()) > 0
+	}
 	hasOtherEndpoint := slices.ContainsFunc(spec.GetEndpoints(), isOtherEndpoint) || spec.GetWorkloadSelector() != nil
 	return hasOtherEndpoint || slices.ContainsFunc(spec.GetPorts(), changesPort)
 }

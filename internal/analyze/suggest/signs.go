@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/shared/ignore"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
 )
@@ -298,7 +299,11 @@ func (dc *dailyCheck) addNote(note TrafficNote) {
 func (dc *dailyCheck) addUnnamed(t *target, c *client, u UnnamedTraffic, sent sentTraffic) {
 	u.Finding = dc.findingOf(t, c.id())
 	if entry, found := t.acknowledgment(c, sent); found {
-		dc.addAcknowledged(AcknowledgedTraffic{u.Finding, withPort(sent.destination, sent.port), entry.Reason})
+		destination := withPort(sent.destination, sent.port)
+		if sent.destination == ignore.Unknown { // the entry can have a port that the metrics lack
+			destination = entry.Destination
+		}
+		dc.addAcknowledged(AcknowledgedTraffic{u.Finding, destination, entry.Reason})
 		return
 	}
 	u.Selector = labels.Set(c.selector).String()
