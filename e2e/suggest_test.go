@@ -118,7 +118,11 @@ func (m *monitoredCluster) followREADME(t *testing.T, r *rollout, dir string) {
 func (m *monitoredCluster) runREADME(t *testing.T, user, dir string) (summary string) {
 	readme, err := os.ReadFile(filepath.Join(root, "README.md"))
 	must(t, err)
-	for line := range strings.Lines(string(regexp.MustCompile("(?s)```sh\n(kubectl.*?)```").FindSubmatch(readme)[1])) {
+	block := regexp.MustCompile("(?s)\n## Generate Sidecars.*?```sh\n(kubectl.*?)```").FindSubmatch(readme)
+	if block == nil {
+		t.Fatal(`the README has no commands under "Generate Sidecars"`)
+	}
+	for line := range strings.Lines(string(block[1])) {
 		line, _, _ = strings.Cut(line, "#")
 		args := strings.Fields(line)[1:]
 		kubeconfig := user
