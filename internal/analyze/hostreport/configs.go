@@ -37,11 +37,17 @@ func (r *Reporter) isUnused(routeConfiguration string, virtualHost *result.Part)
 }
 
 func (r *Reporter) isSentToAnySidecar(cluster string) bool {
-	a := r.audit
-	if len(a.Proxies) == 1 { // the report of one proxy predicts no others
-		a, _ = audit.Run(r.mesh.Snapshot, Options()) // only the listing of objects can fail, and these options list none
-	}
+	a := r.wholeMesh()
 	return slices.ContainsFunc(a.Groups, func(g result.Group) bool {
 		return g.Kind == result.Sidecar && xdslist.Find(a.ScopeByID(g.Scope).Resources.CDS, cluster) != nil
 	})
+}
+
+// predictWholeMesh completes the prediction behind the report of one proxy, which has no other proxies.
+func (r *Reporter) predictWholeMesh() *result.Audit {
+	if len(r.audit.Proxies) > 1 {
+		return r.audit
+	}
+	whole, _ := audit.Run(r.mesh.Snapshot, Options()) // only the listing of objects can fail, and these options list none
+	return whole
 }
