@@ -21,7 +21,8 @@ func (*classifier) skipEquivalentAmbientRouting(v *verdict) {
 		return
 	}
 	before, after := v.Client.Pods[reach.Base], v.Client.Pods[reach.Head]
-	if v.bypassedGateway != "" || before.Ambient == after.Ambient && (!after.Ambient || len(v.Before.Backends) > 0) {
+	isComparable := before.Ambient == after.Ambient && (!after.Ambient || len(v.Before.Backends) > 0)
+	if v.bypassedGateway != "" || isComparable {
 		return
 	}
 	sameShare := func(a, b float64) bool { return reach.CompareShares(a, b) == 0 }

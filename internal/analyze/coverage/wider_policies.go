@@ -100,7 +100,8 @@ func hasSameTargets(a, b *authorizationPolicy) bool {
 
 // restrictsPodsOf reports whether p, which can be nil, is an enforced ALLOW policy for all the pods of another policy.
 func restrictsPodsOf(view *mesh.View, p, other *authorizationPolicy) bool {
-	if p == nil || !isAllow(p) || isDryRun(p) || !hasSameTargets(p, other) {
+	isEnforcedAllow := p != nil && isAllow(p) && !isDryRun(p)
+	if !isEnforcedAllow || !hasSameTargets(p, other) {
 		return false
 	}
 	isMeshWide := p.Namespace == view.RootNamespace && len(scope.TargetRefs(p.Spec)) == 0

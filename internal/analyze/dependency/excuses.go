@@ -127,7 +127,8 @@ func passesThrough(s *scope.Scope) bool {
 func (c *SidecarCheck) needsProxy(proxy *mesh.Proxy, r Record, address string) bool {
 	all := c.Unscoped(proxy)
 	svc := all.Service(r.Host)
-	if svc == nil || IsPlaceholder(svc.Service) || svc.Resolution == mesh.Alias || redirects(svc.Service, address) {
+	isUnknown := svc == nil || IsPlaceholder(svc.Service)
+	if isUnknown || svc.Resolution == mesh.Alias || redirects(svc.Service, address) {
 		return true
 	}
 	matchesHost := func(pattern string) bool { return hostname.Overlap(pattern, r.Host) }

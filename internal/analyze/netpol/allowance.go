@@ -37,7 +37,9 @@ func (e *Evaluator) allowances(r *rule, c *Connection) (list []Allowance) {
 func LosesAllowance(before, after []Allowance) bool {
 	isLost := func(old Allowance) bool {
 		return !slices.ContainsFunc(after, func(a Allowance) bool {
-			return (a.peer == "" || a.peer == old.peer) && (a.port == "" || a.port == old.port)
+			coversPeer := a.peer == "" || a.peer == old.peer
+			coversPort := a.port == "" || a.port == old.port
+			return coversPeer && coversPort
 		})
 	}
 	return len(after) > 0 && slices.ContainsFunc(before, isLost)

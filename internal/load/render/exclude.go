@@ -134,7 +134,8 @@ func (s *step) skipInvalidFile(name string, fault any) bool {
 // failsBuild reports a document that Kustomize cannot load as a resource.
 func failsBuild(doc source.Document) bool {
 	return slices.ContainsFunc(doc.Identify(), func(item source.Document) bool {
-		return item.Invalid || item.Decode(new(any)) != nil || item.Kind != "" && item.Name == ""
+		lacksName := item.Kind != "" && item.Name == ""
+		return item.Invalid || lacksName || item.Decode(new(any)) != nil
 	})
 }
 
@@ -167,14 +168,15 @@ func (s *step) withoutInvalidDocuments(file source.Path) (valid []byte, isFilter
 	return bytes.Join(lines, nil), true
 }
 
-// noteInvalidResources records the files that make a build fail, and that --exclude could skip.
-func (s *step) noteInvalidResources(resources []source.Path) {
+// invalidResources returns the files that make a build fail, and that --exclude could skip.
+func invalidResources(resources []source.Path) (names []string) {
 	for _, file := range resources {
 		text, _ := file.Read() // a directory or missing file has no documents
 		if slices.ContainsFunc(source.Cut(file.String(), text), failsBuild) {
-			s.invalidResources = append(s.invalidResources, file.String())
+			names = append(names, file.String())
 		}
 	}
+	return names
 }
 
 // renderWithoutExcluded renders a release again without each excluded template that fails.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -31,8 +32,6 @@ type step struct {
 	generatesMesh bool // see omitGenerated
 	downloaded    bool // it built a kustomization with remote resources
 	guessed       bool // it generated Applications from incomplete parameters, so they might not exist
-
-	invalidResources []string // see noteInvalidResources
 
 	keepsSecrets bool // see helm.Request
 
@@ -164,8 +163,25 @@ func (s *step) assume(format string, args ...any) {
 
 // fail reports an error. The directories might contain more inputs than the step has read.
 func (s *step) fail(err error, dirs ...source.Path) {
-	s.omit(release.Release{Digest: s.inputDigest(dirs...)}, result.Unread, err.Error())
+	failed := release.Release{Digest: s.inputDigest(dirs...)}
+	if build, isBuild := errors.AsType[*buildError](err); isBuild {
+		failed.InvalidResources = build.invalidResources
+	}
+	s.omit(failed, result.Unread, err.Error())
 }
+
+// buildError is the failure of a Kustomize build.
+type buildError struct {
+	dir              source.Path
+	invalidResources []string
+	cause            error
+}
+
+func (e *buildError) Error() string {
+	return fmt.Sprintf("cannot build the kustomization %s: %v", e.dir, e.cause)
+}
+
+func (e *buildError) Unwrap() error { return e.cause }
 
 // directories returns those of the files that the step reads, from the repository's root.
 func (s *step) directories() (dirs []string) {
@@ -317,8 +333,7 @@ func (s *step) build(ctx context.Context, b *kustomize.Build) ([]source.Document
 		s.reportDownload(s.object, b.Dir.String(), "a remote Kustomize resource", err, kustomize.IsTemporary(err))
 	}
 	if err != nil {
-		s.noteInvalidResources(out.Resources)
-		return nil, fmt.Errorf("cannot build the kustomization %s: %w", b.Dir, err)
+		return nil, &buildError{dir: b.Dir, invalidResources: invalidResources(out.Resources), cause: err}
 	}
 	if s.Tree != nil {
 		s.attributeBuild(b.Dir, out)

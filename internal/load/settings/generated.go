@@ -37,7 +37,8 @@ func (c *comparison) useGenerator(base, head *input.Sides, name string) {
 
 // hasInput is false for an environment with only a destination or a helmfile environment, which exempts that part from the check.
 func (f *File) hasInput(hasGenerator bool) bool {
-	return len(f.values["filename"])+len(f.values["kustomize"]) > 0 || f.hasOnlyReleases() || hasGenerator && len(f.parts()) == 0
+	isGenerated := hasGenerator && len(f.parts()) == 0
+	return f.hasPaths() || f.hasOnlyReleases() || isGenerated
 }
 
 // WithInput returns the names of the environments that have manifests.

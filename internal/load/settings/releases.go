@@ -79,8 +79,11 @@ func parseValues(node *yaml.Node, r *render.DeclaredRelease) error {
 
 // hasOnlyReleases reports an environment that has no paths, so that its own releases are its input.
 func (f File) hasOnlyReleases() bool {
-	return f.isEnvironment && !f.inheritsReleases && len(f.Releases) > 0 && len(f.values["filename"])+len(f.values["kustomize"]) == 0
+	hasOwnReleases := f.isEnvironment && !f.inheritsReleases && len(f.Releases) > 0
+	return hasOwnReleases && !f.hasPaths()
 }
+
+func (f File) hasPaths() bool { return len(f.values["filename"])+len(f.values["kustomize"]) > 0 }
 
 // releasePaths returns the charts and values files of the releases. The path of a remote chart does not exist.
 func (f File) releasePaths() (paths []string) {

@@ -54,6 +54,8 @@ type Release struct {
 	OmitsRoutes, OmitsBackends bool
 	// InvalidTemplates are the files of a partly rendered chart that fail with any values.
 	InvalidTemplates []string
+	// InvalidResources are the files that make a Kustomize build fail.
+	InvalidResources []string
 	// BuildInputs are the directories that only this failed build reads, or else the file that declares it, from the repository's root.
 	BuildInputs []string
 	// OwnInputs and SharedInputs are the files and chart directories that a failed build or release reads, from the repository's root.
