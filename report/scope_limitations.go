@@ -64,8 +64,18 @@ func summarizeLimitations(w *textui.Printer, a *result.Audit, hasRecommendedOn b
 		p.Text(uncounted)
 	}
 	if len(a.Idle) > 0 {
-		p.Text("no effect: " + listText(distinct(mapped(a.Idle, idleName)), 1))
+		p.Text("no effect: " + idleSummary(a.Idle))
 	}
+}
+
+// idleSummary names one resource and counts the others. It prefers a resource that makes requests fail.
+func idleSummary(idle []result.Idle) string {
+	failing := slices.DeleteFunc(slices.Clone(idle), func(i result.Idle) bool { return i.Fails == "" })
+	names := distinct(mapped(slices.Concat(failing, idle), idleName))
+	if len(failing) > 0 {
+		names[0] += " (requests fail: " + failing[0].Fails + ")"
+	}
+	return listText(names, 1)
 }
 
 func (l limitations) printMissingSources(p *textui.Printer) {
@@ -74,7 +84,8 @@ func (l limitations) printMissingSources(p *textui.Printer) {
 		p.Headline(textui.Warning, label, count(n, "remote chart or resource", "remote charts or resources")+". Add --allow-network.")
 	}
 	if n := l.byTopic[effect.OtherRepositoryTopic]; n > 0 {
-		p.Headline(textui.Warning, label, count(n, "source in another repository", "sources in other repositories")+". Add a checkout with -f.")
+		sources := count(n, "source in another repository", "sources in other repositories")
+		p.Headline(textui.Warning, label, sources+". Pass this input and each checkout with -f.")
 	}
 	charts := func(n int) string { return count(n, "chart", "charts") + " without a release" }
 	omitted := l.byTopic[effect.UnreleasedChartTopic]
@@ -112,9 +123,9 @@ func uncountedText(a *result.Audit, hasRecommendedOn bool) string {
 	case hasOperators && hasRecommendedOn:
 		return "not counted: any pods that operators create"
 	case hasOperators:
-		return "not counted: anything outside these manifests, such as pods that operators create. Add --on."
+		return "not counted: anything outside these manifests, such as pods that operators create. Add --on live."
 	case hasOnlyManifests && !hasRecommendedOn:
-		return "not counted: anything outside these manifests. Add --on."
+		return "not counted: anything outside these manifests. Add --on live."
 	}
 	return ""
 }

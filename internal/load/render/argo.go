@@ -141,12 +141,12 @@ func (s *step) argoSource(ctx context.Context, from *argoSource, all []argoSourc
 		in.ref.Name, in.gitPath = path.Base(path.Join(normalizeGitURL(from.RepoURL), from.Path)), cmp.Or(from.Path, ".")
 		return s.argoRelease(ctx, in, from, all), nil
 	case root.IsZero():
-		s.omitRepository(from.RepoURL, from.Path, from)
+		s.omitRepository(ctx, from.RepoURL, from.Path, from)
 		return nil, nil
 	}
 	dir := root.Join(from.Path)
 	if dir.IsMissing() && !isDefaultBranch(from.TargetRevision) {
-		s.omitRepository("revision "+from.TargetRevision, from.Path, from)
+		s.omitRepository(ctx, "revision "+from.TargetRevision, from.Path, from)
 		return nil, nil
 	}
 	s.dependsOnRevision(from.RepoURL, from.TargetRevision)

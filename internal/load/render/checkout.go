@@ -120,10 +120,30 @@ func (s *step) enter(dir source.Path, how claim) (bool, error) {
 }
 
 // omitRepository reports a source in a different repository.
-func (s *step) omitRepository(url, name string, inputs ...any) {
+func (s *step) omitRepository(ctx context.Context, url, name string, inputs ...any) {
 	digest := source.Digest(url, name, s.targetNamespace, inputs)
-	s.omitManifests(release.Release{Repository: url, Digest: digest}, inOtherRepository(url, name))
+	omitted := release.Release{Repository: url, Digest: digest}
+	if dir := s.inOtherCheckout(ctx, url, name); !dir.IsZero() {
+		s.omitManifests(omitted, "its manifests in "+dir.String()+" are a separate input, so its namespace and patches were not applied to them.")
+		return
+	}
+	s.omitManifests(omitted, inOtherRepository(url, name))
 	s.setTopic(effect.OtherRepositoryTopic)
+}
+
+// inOtherCheckout returns a path of another repository, if the input has files from there. Otherwise, the result is zero.
+func (s *step) inOtherCheckout(ctx context.Context, url, name string) source.Path {
+	own := s.entry.top.Root().Key()
+	for _, e := range s.entries {
+		if e.path.IsZero() || e.path.InTree() || !e.path.InGit() {
+			continue
+		}
+		root := e.path.Root()
+		if root.Key() != own && root.Join(name).Contains(e.path) && slices.Contains(s.remotes.of(ctx, root.Key()), normalizeGitURL(url)) {
+			return root.Join(name)
+		}
+	}
+	return source.Path{}
 }
 
 func inOtherRepository(url, name string) string {
