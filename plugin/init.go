@@ -26,9 +26,9 @@ check without a change and with a trial break, and reports a problem if the chec
 If a generator produces your manifests, specify its command with --render. init tries the command,
 and writes it into the CI job.
 
-init downloads nothing and never replaces a file. If .mesh-audit.yaml exists, --ci writes a job for
-the environments that it defines. After you fix a problem, repeat that command
-to try the check again.`
+init downloads nothing and never replaces a file. If .mesh-audit.yaml exists, init tries the check
+of its environments again, so repeat the command after you fix a problem. With --ci, it then writes
+the job. Without --ci, it has nothing to write, and exits with 2.`
 
 type initFlags struct {
 	ci      string
@@ -120,7 +120,7 @@ func (f *initFlags) generate(ctx context.Context, p *textui.Printer, log io.Writ
 ) (repo *setup.Repository, files []setup.File, err error) {
 	root := setup.Root()
 	switch existing := setup.ExistingSettings(root); {
-	case existing != "" && f.ci != "":
+	case existing != "" && (f.ci != "" || !f.dryRun):
 		file, err := settings.Load(existing)
 		if err != nil {
 			return nil, nil, usageError("%w", err)
@@ -134,8 +134,10 @@ func (f *initFlags) generate(ctx context.Context, p *textui.Printer, log io.Writ
 			return nil, nil, unreadError(err)
 		}
 		repo.PrintObstacles(p)
-	case existing != "" && !f.dryRun:
-		return nil, nil, usageError("%s already exists. Use --ci to try its check again, or --dry-run to print new content", existing)
+		if f.ci == "" {
+			return nil, nil, usageError("%s already exists, so nothing was written. %s "+
+				"Use --ci to write a CI job, or --dry-run to print new settings", existing, repo.TrialResult())
+		}
 	default:
 		if f.render == "" {
 			repo, err = setup.Discover(ctx, root, f.exclude)

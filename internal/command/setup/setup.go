@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -49,6 +50,7 @@ type Environment struct {
 
 	installers []render.Installer // of its variant
 	files      *load.Result       // of the local cluster
+	clusters   []*load.Result     // the local one is first
 
 	assumesSidecars, needsDownloads, lacksProxies bool
 }
@@ -83,6 +85,9 @@ func Discover(ctx context.Context, root string, exclude []string) (*Repository, 
 		return nil, err
 	} else if len(repo.Environments) == 0 && len(survey.Unread) > 0 {
 		return nil, errors.New(survey.Unread[0])
+	}
+	if failures := slices.Sorted(maps.Values(survey.FailedBuilds)); len(repo.Environments) == 0 && len(failures) > 0 {
+		return nil, fmt.Errorf("%s\nCorrect the file. If it is not deployed, run init with --exclude", failures[0])
 	}
 	// If both a chart and plain manifests install an application, nothing shows which is in use.
 	if first := len(repo.Environments); len(survey.Replacements) > 0 && len(repo.omittedCharts()) > 0 {
@@ -233,18 +238,13 @@ func (e *Environment) remotes() (out []input.Remote) {
 
 // inspect loads an environment as the other commands will.
 func (d *discovery) inspect(ctx context.Context, e *Environment) error {
-	var files *load.Result
 	options := input.Options{
 		Options: load.Options{
 			Filenames: e.localFiles(), Kustomizations: e.Kustomizations, Recursive: e.Recursive, Exclude: e.Exclude, Rendering: d.rendering(),
 		},
 		Remotes: e.remotes(),
-		Loaded: func(read *load.Result) {
-			if files == nil { // the local cluster
-				files, e.assumesSidecars = read, lacksInjectionLabels(read)
-			}
-		},
-		Notef: func(string, ...any) {},
+		Loaded:  e.noteLoaded,
+		Notef:   func(string, ...any) {},
 	}
 	options.Rendering.Variables, options.Rendering.Destination = e.Variables, e.Destination
 	options.Rendering.HelmfileEnvironment = e.HelmfileEnvironment
@@ -255,9 +255,11 @@ func (d *discovery) inspect(ctx context.Context, e *Environment) error {
 	for _, installer := range d.installers {
 		e.installers = append(e.installers, *cmp.Or(installer.Variants[e.Variant], &installer))
 	}
-	named, releases := e.Filenames, e.scriptedReleases(files, len(mesh.Snapshot.Istiods) == 0)
-	for ; len(releases) != len(e.Releases); releases = withoutFailures(releases, files) {
-		files, e.Releases, options.Rendering.Releases = nil, releases, releases
+	named, releases := e.Filenames, e.scriptedReleases(e.clusters[0], len(mesh.Snapshot.Istiods) == 0)
+	for ; len(releases) != len(e.Releases); releases = withoutFailures(releases, e.clusters[0]) {
+		e.clusters = nil
+		e.Releases = releases
+		options.Rendering.Releases = releases
 		e.Filenames = slices.DeleteFunc(slices.Clone(named), func(name string) bool {
 			return slices.ContainsFunc(releases, func(r render.DeclaredRelease) bool { return r.Chart == name })
 		})
@@ -270,17 +272,27 @@ func (d *discovery) inspect(ctx context.Context, e *Environment) error {
 	// Use the only version that other files mention.
 	if e.versionIsAssumed() && len(d.hints) == 1 && audit.CheckVersion(d.hints[0].Version) == nil {
 		e.Version = &d.hints[0]
-		files, options.Istiod.Version = nil, e.Version.Version
+		e.clusters = nil
+		options.Istiod.Version = e.Version.Version
 		if mesh, err = options.Read(ctx); err != nil {
 			return err
 		}
 	}
-	e.describe(mesh, files, d.hints)
+	e.describe(mesh, d.hints)
 	return nil
 }
 
+// noteLoaded receives the manifests of each cluster before they are completed, which adds injection labels.
+func (e *Environment) noteLoaded(files *load.Result) {
+	if len(e.clusters) == 0 {
+		e.assumesSidecars = lacksInjectionLabels(files)
+	}
+	e.clusters = append(e.clusters, files)
+}
+
 // describe records what a loaded environment contains and lacks.
-func (e *Environment) describe(mesh *input.Mesh, files *load.Result, hints []render.VersionHint) {
+func (e *Environment) describe(mesh *input.Mesh, hints []render.VersionHint) {
+	files := e.clusters[0]
 	e.files = files
 	info := audit.Describe(mesh.Snapshot)
 	e.ControlPlanes, e.Services = info.ControlPlanes, info.Services
