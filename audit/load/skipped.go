@@ -82,6 +82,7 @@ func (r *Result) skipExcluded(skipInvalid func(file string, fault any) bool) {
 		skip := p.Why == Template && skipDocument(p.Source.File, p.Object, p.document)
 		if skip {
 			r.Passed[i] = Passed{Source: p.Source, Why: Excluded}
+			r.Gaps = slices.DeleteFunc(r.Gaps, func(g result.Gap) bool { return !p.Object.IsZero() && g.Object == p.Object })
 		}
 	}
 	r.Diagnostics = slices.DeleteFunc(r.Diagnostics, func(d result.Diagnostic) bool {

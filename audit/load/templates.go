@@ -5,6 +5,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
+
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
@@ -44,7 +47,7 @@ func withoutPattern(text string) string {
 }
 
 // addTemplateFile records the resources in a file such as route.yaml.j2, exactly like templates in YAML files.
-func (r *Result) addTemplateFile(file render.File) {
+func (r *Result) addTemplateFile(file render.File, isUndeployed func() bool) {
 	if scaffoldVariable.Match(file.Data) {
 		return
 	}
@@ -65,30 +68,45 @@ func (r *Result) addTemplateFile(file render.File) {
 			sameName := id.Name == object.Name || object.Name == "" && o.Source.File == strings.TrimSuffix(file.Name, path.Ext(file.Name))
 			return id.Kind == object.Kind && sameName && (id.Namespace == object.Namespace || object.Namespace == "")
 		}
+		r.recordTemplate(text, isUndeployed())
+		part := render.Unanalyzed{
+			Object: result.Ref{Kind: "File", Name: file.Name, Source: doc.Source}, Digest: source.Digest(source.Significant(text)),
+		}
 		switch {
 		case !slices.ContainsFunc(r.Objects, isOutput):
 			r.Passed = append(r.Passed, Passed{Source: doc.Source, Why: Template, Object: object, document: text, advice: toRender})
-			r.recordTemplate(text, file.IsUndeployed)
+			if isUndeployed() { // without a reason, the part only shows that a change that adds the output has kept the template
+				r.Rendering.Unanalyzed = append(r.Rendering.Unanalyzed, part)
+			}
 		case render.DeclaresTraffic(doc.Text): // the output is analyzed, but an edit might not have reached it yet
-			r.Rendering.Unanalyzed = append(r.Rendering.Unanalyzed, render.Unanalyzed{
-				Object: result.Ref{Kind: "File", Name: file.Name, Source: doc.Source}, Digest: source.Digest(source.Significant(text)),
-				Reason: "The file is a template. If the input also contains the up-to-date rendered file, skip the template with --exclude.",
-			})
+			part.Reason = "The file is a template. If the input also contains the up-to-date rendered file, skip the template with --exclude."
+			r.Rendering.Unanalyzed = append(r.Rendering.Unanalyzed, part)
 		}
 	}
 }
 
-// findUndeployedTemplates classifies the templates in YAML files. One beside an analyzed manifest is probably deployed with it.
-func (r *Result) findUndeployedTemplates(isUndeployed func(file string) bool) {
+// addTemplates adds the template files, and finds the templates that nothing deploys.
+func (r *Result) addTemplates(rendered *render.Result) {
 	r.Rendering.UndeployedTemplates = map[string]bool{}
+	analyzed := sync.OnceValue(r.directories)
 	for _, p := range r.Passed {
-		if p.Why != Template || p.document == "" {
-			continue
+		if p.Why == Template && p.document != "" {
+			isEncrypted := strings.Contains(p.document, encryptedValue)
+			r.recordTemplate(p.document, !isEncrypted && rendered.IsUndeployed(p.Source.File, analyzed()))
 		}
-		isBeside := func(o Object) bool { return path.Dir(o.Source.File) == path.Dir(p.Source.File) }
-		isEncrypted := strings.Contains(p.document, encryptedValue)
-		r.recordTemplate(p.document, !isEncrypted && isUndeployed(p.Source.File) && !slices.ContainsFunc(r.Objects, isBeside))
 	}
+	for _, file := range rendered.Templates {
+		r.addTemplateFile(file, sync.OnceValue(func() bool { return rendered.IsUndeployed(file.Name, analyzed()) }))
+	}
+}
+
+// directories returns the directories of the analyzed resources.
+func (r *Result) directories() []string {
+	dirs := sets.New[string]()
+	for _, o := range r.Objects {
+		dirs.Insert(path.Dir(o.Source.File))
+	}
+	return dirs.UnsortedList()
 }
 
 func (r *Result) recordTemplate(text string, isUndeployed bool) {

@@ -1,26 +1,25 @@
 package render
 
 import (
-	"bytes"
-	"context"
-	"errors"
 	"path"
 	"slices"
 	"strings"
 
 	"github.com/bmatcuk/doublestar/v4"
 
-	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
-// excluded applies --exclude and the trial. A pattern without a slash matches the last element. A pattern with a slash matches
-// the path as displayed, or relative to the named directory or to the repository.
+// excluded applies --exclude and the trial.
 func (r *run) excluded(top, at source.Path) bool {
-	for _, pattern := range r.Exclude {
+	return r.matchesAny(r.Exclude, top, at) || r.Trial.OmitsFiles() && slices.Contains(r.Trial.Files, at.String())
+}
+
+// matchesAny applies patterns of --exclude. A pattern without a slash matches the last element. A pattern with a slash matches
+// the path as displayed, or relative to the named directory or to the repository.
+func (r *run) matchesAny(patterns []string, top, at source.Path) bool {
+	for _, pattern := range patterns {
 		candidates := []string{at.String(), at.From(top), at.From(at.Root())}
 		switch pattern = strings.TrimSuffix(pattern, "/"); {
 		case !strings.Contains(pattern, "/"):
@@ -35,17 +34,20 @@ func (r *run) excluded(top, at source.Path) bool {
 			return true
 		}
 	}
-	return r.Trial.OmitsFiles() && slices.Contains(r.Trial.Files, at.String())
+	return false
 }
 
-// excludedWithParents also applies the patterns to the directories above a path, except those that contain the named directory.
+// excludedWithParents also applies the patterns to the directories above a path.
 func (r *run) excludedWithParents(top, at source.Path) bool {
+	return slices.ContainsFunc(withParents(top, at), func(one source.Path) bool { return r.excluded(top, one) })
+}
+
+// withParents returns a path and the directories above it, except those that contain the named directory.
+func withParents(top, at source.Path) (paths []source.Path) {
 	for ; at != at.Root() && at.Root().Contains(at) && !at.Contains(top); at = at.Dir() {
-		if r.excluded(top, at) {
-			return true
-		}
+		paths = append(paths, at)
 	}
-	return false
+	return paths
 }
 
 // excludesMatch treats the match of a glob like a path that was found in the directory in which the glob starts.
@@ -54,162 +56,4 @@ func (r *run) excludesMatch(glob string, match source.Path) bool {
 		glob = slashpath.Dir(glob)
 	}
 	return r.excludedWithParents(r.open(glob), match)
-}
-
-// invalidPart identifies an invalid part of an excluded file across revisions.
-type invalidPart struct {
-	file      string
-	isFromTop bool // file starts at the named directory, because two compared directories have different names
-	fault     any  // one of the following types, or the argument of Result.SkipInvalid
-}
-
-// The faults that rendering finds.
-type (
-	unparsableFile     struct{} // it has no valid document
-	unparsableDocument struct{ digest string }
-	failedTemplate     struct{ namespace, release string }
-	failedDeployer     struct{ controller source.ID }
-)
-
-// skipInvalid decides whether to skip an invalid part of a file that is read in spite of --exclude, because a chart or kustomization
-// deploys it. The head of a comparison skips only the parts that the base has skipped. Otherwise, a broken resource would look removed.
-func (r *run) skipInvalid(top source.Path, name string, fault any) bool {
-	if len(r.Exclude) == 0 || name == "" {
-		return false
-	}
-	file := r.open(name)
-	if r.Copy { // the named directory is the root
-		file = top.At(file.Key())
-	}
-	if !r.excluded(top, file) && !r.excludedWithParents(top, file) {
-		return false
-	}
-	inRepository := invalidPart{file: name, fault: fault}
-	inDirectory := invalidPart{file: file.From(top), isFromTop: true, fault: fault}
-	if r.Base.lacksInvalid(inRepository) || r.BaseDirectory.lacksInvalid(inDirectory) {
-		return false
-	}
-	r.out.Summary.skippedInvalid.Store(inRepository, true)
-	r.out.Summary.skippedInvalid.Store(inDirectory, true)
-	return true
-}
-
-// lacksInvalid is false if there is no rendered input to compare with.
-func (s *Summary) lacksInvalid(part invalidPart) bool {
-	if s == nil || s.skippedInvalid == nil {
-		return false
-	}
-	_, wasSkipped := s.skippedInvalid.Load(part)
-	return !wasSkipped
-}
-
-// invalidDocumentFilter returns the value of Result.SkipInvalid.
-func (r *run) invalidDocumentFilter(roots []*entry, steps []*step) func(file string, fault any) bool {
-	if len(r.Exclude) == 0 {
-		return nil
-	}
-	tops := map[string]source.Path{}
-	for _, e := range roots {
-		tops[e.name] = e.top
-	}
-	for _, s := range steps {
-		for i := range s.docs {
-			tops[s.docs[i].Source.File] = s.entry.top
-		}
-	}
-	return func(file string, fault any) bool {
-		return !tops[file].IsZero() && r.skipInvalid(tops[file], file, fault)
-	}
-}
-
-// skipInvalidFile applies skipInvalid to an input of the step, and lists it as skipped.
-func (s *step) skipInvalidFile(name string, fault any) bool {
-	skip := s.skipInvalid(s.entry.top, name, fault)
-	if record := (Skipped{name, Excluded}); skip && !slices.Contains(s.skipped, record) {
-		s.skipped = append(s.skipped, record)
-	}
-	return skip
-}
-
-// failsBuild reports a document that Kustomize cannot load as a resource.
-func failsBuild(doc source.Document) bool {
-	return slices.ContainsFunc(doc.Identify(), func(item source.Document) bool {
-		lacksName := item.Kind != "" && item.Name == ""
-		return item.Invalid || lacksName || item.Decode(new(any)) != nil
-	})
-}
-
-// withoutInvalidDocuments implements kustomize.Build.FilterResource. It removes the documents of an excluded file that would make
-// the whole build fail. The other documents keep their line numbers.
-func (s *step) withoutInvalidDocuments(file source.Path) (valid []byte, isFiltered bool) {
-	if len(s.Exclude) == 0 || !s.excludedWithParents(s.entry.top, file) || file.IsDir() {
-		return nil, false
-	}
-	name := file.String()
-	text, err := file.Read()
-	docs := source.Cut(name, text)
-	invalid := slices.DeleteFunc(slices.Clone(docs), func(doc source.Document) bool { return !failsBuild(doc) })
-	switch {
-	case err == nil && len(invalid) == 0:
-		return nil, false
-	case len(invalid) == len(docs):
-		return nil, s.skipInvalidFile(name, unparsableFile{})
-	}
-	lines := slices.Collect(bytes.Lines(text))
-	for _, doc := range invalid {
-		skip := s.skipInvalidFile(name, unparsableDocument{source.Digest(source.Significant(string(doc.Text)))})
-		if !skip {
-			return nil, false
-		}
-		for i := range slices.Collect(bytes.Lines(doc.Text)) {
-			lines[doc.Source.Line-1+i] = []byte("\n")
-		}
-	}
-	return bytes.Join(lines, nil), true
-}
-
-// invalidResources returns the files that make a build fail, and that --exclude could skip.
-func invalidResources(resources []source.Path) (names []string) {
-	for _, file := range resources {
-		text, _ := file.Read() // a directory or missing file has no documents
-		if slices.ContainsFunc(source.Cut(file.String(), text), failsBuild) {
-			names = append(names, file.String())
-		}
-	}
-	return names
-}
-
-// renderWithoutExcluded renders a release again without each excluded template that fails.
-func (s *step) renderWithoutExcluded(ctx context.Context, in *installation, r *release.Release) (*helm.Output, error) {
-	fault := failedTemplate{r.Namespace, r.Name}
-	for {
-		rendered, err := s.renderEnabled(ctx, in, r)
-		failure, isTemplateError := errors.AsType[*helm.TemplateError](err)
-		if !isTemplateError || failure.Assumed || len(s.Exclude) == 0 {
-			return rendered, err
-		}
-		dropped := in.Chart.DropFailedTemplates(failure, func(file string) bool {
-			return s.skipInvalidFile(file, fault)
-		})
-		if !dropped {
-			return rendered, err
-		}
-	}
-}
-
-// dropExcludedFailures removes the errors of a release, build or GitOps resource that an excluded file declares.
-func (s *step) dropExcludedFailures() {
-	if s.hadOutput() || s.object.Kind == "Release" { // the settings file declares it
-		return
-	}
-	s.releases = slices.DeleteFunc(s.releases, func(r release.Release) bool {
-		if r.Gap.Kind != result.Unread {
-			return false
-		}
-		skip := s.skipInvalidFile(r.Object.Source.File, failedDeployer{s.controller.ID})
-		if skip {
-			s.gaps = slices.DeleteFunc(s.gaps, func(g result.Gap) bool { return g.Kind == result.Unread && g.Object == r.Object })
-		}
-		return skip
-	})
 }

@@ -100,6 +100,7 @@ func (c *Change) accountForSubdirectories(gaps []result.Gap, unused []UnusedFile
 	if c.SeesRemovals || len(after) > 0 {
 		before = c.skippedManifests(c.Base)
 	}
+	before = c.withoutMovedIntoInput(before, after)
 	skipped := UnanalyzedGaps(before, after, c.SeesRemovals, c.MayAffect)
 	unused = slices.DeleteFunc(unused, func(file UnusedFile) bool {
 		return slices.ContainsFunc(skipped, func(gap result.Gap) bool { return gap.Object.Name == file.Name })
@@ -111,6 +112,33 @@ func (c *Change) accountForSubdirectories(gaps []result.Gap, unused []UnusedFile
 		unused = append(unused, UnusedFile{Name: gap.Object.Name, Relevance: MayBeDeployed, Gap: gap})
 	}
 	return gaps, append(unused, effect.Unmatched(c.unusedUntrackedFiles(), unused, func(file UnusedFile) string { return file.Name })...)
+}
+
+// withoutMovedIntoInput omits the skipped manifests of the base that the head reads, unchanged, from another place.
+func (c *Change) withoutMovedIntoInput(before, after []Unanalyzed) []Unanalyzed {
+	_, removed := changedParts(before, after)
+	if len(removed) == 0 {
+		return before
+	}
+	analyzed := c.Head.digestsOfManifests()
+	for _, part := range after {
+		delete(analyzed, part.Digest)
+	}
+	return slices.DeleteFunc(before, func(part Unanalyzed) bool { return analyzed[part.Digest] })
+}
+
+func (s *Summary) digestsOfManifests() map[string]bool {
+	digests := map[string]bool{}
+	for _, root := range s.roots {
+		digests[source.Digest(source.Significant(string(root.text)))] = true
+		for key, how := range root.claims {
+			if how&read != 0 && IsManifestName(key) {
+				text, _ := root.path.At(key).Read() // rendering has reported any error
+				digests[source.Digest(source.Significant(string(text)))] = true
+			}
+		}
+	}
+	return digests
 }
 
 // unusedUntrackedFiles complements Files, because a file is reported only if every environment lists it as unused.
