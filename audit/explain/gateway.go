@@ -309,10 +309,12 @@ func (x *explainer) refusedBy(e *follow.End) []result.Cause {
 	}
 	for _, c := range x.lastObject(r) {
 		if len(others) > 0 {
-			c.Field, c.Text = "spec.servers", "the Gateway has no server for "+asked+", only for "+strings.Join(others, ", ")
+			c.Field = "spec.servers"
+			c.Text = noServerText(asked, others)
 		}
 		if x.causes.Unserved(r) {
 			c.Word = cause.NoServer
+			x.blameNamedGateway(&c, r, asked)
 		}
 		out = append(out, c)
 	}

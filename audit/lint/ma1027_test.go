@@ -59,3 +59,18 @@ func TestEveryHostOfAnEgressRouteIsChecked(t *testing.T) {
 		})
 	}
 }
+
+// Adding the host to another Gateway of the same pods would not help, because the route is not bound to that one.
+func TestEgressFindingNamesTheGatewayOfTheRoute(t *testing.T) {
+	egress := meshtest.Egress{Hosts: 3, Workloads: true, Originates: true, Misspelled: []int{1}}
+	report, err := Run(meshtest.Load(t, egress.String())[0], Options{Rules: []*Rule{failsAtGateway}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(report.Findings) != 1 {
+		t.Fatalf("got %+v, want one finding", report.Findings)
+	}
+	if got := report.Findings[0].Object; got.Kind != "Gateway" || got.Name != "vendor1" {
+		t.Errorf("the finding is about %v, want Gateway vendor1", got)
+	}
+}
