@@ -76,12 +76,3 @@ func isRoute(o load.Object) bool {
 	kind := reflect.TypeOf(o.Obj).String()
 	return strings.HasSuffix(kind, "Route") || strings.HasSuffix(kind, "VirtualService")
 }
-
-// addUnassigned lists the charts, unless their directories are listed already.
-func (r *Repository) addUnassigned(charts []string) {
-	for _, chart := range charts {
-		if !slices.ContainsFunc(r.Unassigned, func(dir string) bool { return strings.HasPrefix(chart+"/", dir+"/") }) {
-			r.Unassigned = append(r.Unassigned, chart)
-		}
-	}
-}

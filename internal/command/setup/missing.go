@@ -24,8 +24,9 @@ const (
 	maxNames = 3
 	maxPaths = 10
 
-	showDetails    = `Run "kubectl mesh-audit scope --all" to see why.`
-	listReleases   = `List each release under "releases" in ` + settings.FileName + "."
+	showDetails  = `Run "kubectl mesh-audit scope --all" to see why.`
+	listReleases = `List each release under "releases" in ` + settings.FileName +
+		`. If an environment does not deploy a chart, exclude it there.`
 	useGenerator   = "Delete any job that init wrote, and run init with --ci and --render COMMAND. The command must print all manifests."
 	allowDownloads = "Add --allow-network to your commands."
 

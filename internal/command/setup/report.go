@@ -47,8 +47,12 @@ func (r *Repository) printUnassigned(p *textui.Printer) {
 	}
 	section := p.Section("Not in any environment")
 	section.Paragraph(some(r.Unassigned, maxPaths))
-	section.Notes(textui.Note{Label: "fix", Text: "If one of these paths is deployed, add it to its environment in " + settings.FileName +
-		`: a chart under "releases" with its values, and other paths under "filename".`})
+	fix := "If one of these paths is deployed, add it to its environment in " + settings.FileName +
+		`: a chart under "releases" with its values, and other paths under "filename".`
+	if r.Root != "." {
+		fix += " In that file, paths start at the repository's root."
+	}
+	section.Notes(textui.Note{Label: "fix", Text: fix})
 }
 
 func (e *Environment) print(p *textui.Printer) {

@@ -29,6 +29,7 @@ const (
 	compared // it is not rendered, but an Unanalyzed part covers its content
 	// clusterRoot marks a directory that is deployed on its own, so withholding a directory above it has no effect on it.
 	clusterRoot
+	readByGenerator // such as an Argo CD plugin, which mesh-audit does not run
 
 	read = readByBuild | readByController
 )

@@ -15,8 +15,9 @@ import (
 // invalidPart identifies an invalid part of an excluded file across revisions.
 type invalidPart struct {
 	file      string
-	isFromTop bool // file starts at the named directory, because two compared directories have different names
-	fault     any  // one of the following types, or the argument of Result.SkipInvalid
+	digest    string // replaces file, to recognize a renamed file
+	isFromTop bool   // file starts at the named directory, because two compared directories have different names
+	fault     any    // one of the following types, or the argument of Result.SkipInvalid
 }
 
 // The faults that rendering finds.
@@ -26,9 +27,6 @@ type (
 	failedTemplate     struct{ namespace, release string }
 	failedDeployer     struct{ controller source.ID }
 )
-
-// hasDocuments takes the place of a fault, to record that an excluded file contributes to the input.
-type hasDocuments struct{}
 
 func (r *run) hasExclusions() bool { return len(r.Exclude)+len(r.BaseExclude) > 0 }
 
@@ -47,50 +45,53 @@ func (r *run) toleratesInvalid(top, file source.Path) bool {
 	return slices.Contains(changed, file.String())
 }
 
-// identify returns both forms of a part, unless its file is not excluded.
-func (r *run) identify(top source.Path, name string, fault any) (inRepository, inDirectory invalidPart, isExcluded bool) {
+// skipInvalid decides whether to skip an invalid part of a file that is read in spite of --exclude, because a chart or kustomization
+// deploys it. The head of a comparison skips only the parts that the base has skipped, because a new error can stop a deployment.
+func (r *run) skipInvalid(top source.Path, name string, fault any) bool {
 	if !r.hasExclusions() || name == "" || top.IsZero() {
-		return inRepository, inDirectory, false
+		return false
 	}
 	file := r.open(name)
 	if r.Copy { // the named directory is the root
 		file = top.At(file.Key())
 	}
-	inRepository = invalidPart{file: name, fault: fault}
-	inDirectory = invalidPart{file: file.From(top), isFromTop: true, fault: fault}
-	return inRepository, inDirectory, r.toleratesInvalid(top, file)
-}
-
-// skipInvalid decides whether to skip an invalid part of a file that is read in spite of --exclude, because a chart or kustomization
-// deploys it. If the base of a comparison has resources from that file, the head skips only the parts that the base has skipped.
-// Otherwise, a broken resource would look removed.
-func (r *run) skipInvalid(top source.Path, name string, fault any) bool {
-	inRepository, inDirectory, isExcluded := r.identify(top, name, fault)
-	if !isExcluded || r.Base.mayHaveValid(inRepository) || r.BaseDirectory.mayHaveValid(inDirectory) {
+	if !r.toleratesInvalid(top, file) {
 		return false
 	}
-	r.out.Summary.recordExcluded(inRepository, inDirectory)
+	inRepository := invalidPart{file: name, fault: fault}
+	inDirectory := invalidPart{file: file.From(top), isFromTop: true, fault: fault}
+	byContent := inRepository
+	text, err := file.Read()
+	if err == nil {
+		byContent = invalidPart{digest: source.Digest(text), fault: fault}
+	}
+	isNew := r.Base.lacksInvalid(inRepository) && !r.isRenamed(byContent) || r.BaseDirectory.lacksInvalid(inDirectory)
+	if isNew && r.Trial.Assumes != WithoutAdopted { // the base of that trial omits files that the first comparison has checked
+		return false
+	}
+	for _, part := range []invalidPart{inRepository, inDirectory, byContent} {
+		r.out.Summary.skippedInvalid.Store(part, name)
+	}
 	return true
 }
 
-func (s *Summary) recordExcluded(parts ...invalidPart) {
-	for _, part := range parts {
-		s.skippedInvalid.Store(part, true)
-	}
-}
-
-// mayHaveValid reports whether the input might have a valid version of a part. s is nil if there is no rendered input to compare with.
-func (s *Summary) mayHaveValid(part invalidPart) bool {
+// lacksInvalid is false if there is no rendered input to compare with.
+func (s *Summary) lacksInvalid(part invalidPart) bool {
 	if s == nil || s.skippedInvalid == nil {
 		return false
 	}
 	_, wasSkipped := s.skippedInvalid.Load(part)
-	part.fault = hasDocuments{}
-	_, wasRead := s.skippedInvalid.Load(part)
-	return wasRead && !wasSkipped
+	return !wasSkipped
 }
 
-// invalidDocumentFilter records which excluded files have documents, and returns the value of Result.SkipInvalid.
+// isRenamed reports whether the base revision skipped the same content in a file that no longer exists.
+func (r *run) isRenamed(byContent invalidPart) bool {
+	value, _ := r.Base.skippedInvalid.Load(byContent)
+	previous, wasSkipped := value.(string)
+	return wasSkipped && r.open(previous).IsMissing()
+}
+
+// invalidDocumentFilter returns the value of Result.SkipInvalid.
 func (r *run) invalidDocumentFilter(roots []*entry, steps []*step) func(file string, fault any) bool {
 	if !r.hasExclusions() {
 		return nil
@@ -102,12 +103,6 @@ func (r *run) invalidDocumentFilter(roots []*entry, steps []*step) func(file str
 	for _, s := range steps {
 		for i := range s.docs {
 			tops[s.docs[i].Source.File] = s.entry.top
-		}
-	}
-	for file, top := range tops {
-		inRepository, inDirectory, isExcluded := r.identify(top, file, hasDocuments{})
-		if isExcluded {
-			r.out.Summary.recordExcluded(inRepository, inDirectory)
 		}
 	}
 	return func(file string, fault any) bool { return r.skipInvalid(tops[file], file, fault) }

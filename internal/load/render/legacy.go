@@ -139,7 +139,7 @@ func (s *step) setLegacyDigest(dirs ...source.Path) {
 	all := s.claims
 	s.claims = maps.Clone(all)
 	for key, use := range all {
-		if use == compared {
+		if use&^readByGenerator == compared {
 			delete(s.claims, key)
 		}
 	}

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"path"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
@@ -21,7 +22,7 @@ func (c Coverage) Add(s *Summary) {
 		}
 	}
 	for key, how := range s.referenced {
-		if how&read != 0 {
+		if how&read != 0 || how&compared != 0 && isTemplateName(path.Base(key)) {
 			markWithParents(c, key)
 		}
 	}
@@ -61,8 +62,7 @@ func (r *run) strayManifests() (files []source.Path) {
 		}
 	}
 	return slices.DeleteFunc(files, func(file source.Path) bool {
-		isSample := isTestPath(file) || isBelowAny(file, sampleDirectories)
-		if isSample || r.out.Summary.referenced[file.Key()]&read != 0 {
+		if isSamplePath(file) || r.out.Summary.referenced[file.Key()]&read != 0 {
 			return true
 		}
 		text, _ := file.Read() // an unreadable file shows no route
@@ -74,3 +74,5 @@ func (r *run) strayManifests() (files []source.Path) {
 func (r *run) isBuilt(dir source.Path) bool {
 	return r.out.Summary.referenced[kustomize.File(dir).Key()]&read != 0
 }
+
+func isSamplePath(at source.Path) bool { return isTestPath(at) || isBelowAny(at, sampleDirectories) }

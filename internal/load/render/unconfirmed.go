@@ -75,7 +75,17 @@ func (r *run) collectAdopted() {
 				summary.Adopted = append(summary.Adopted, Adopted{chart.String(), e.key})
 			case r.Base.entries[chart.Join("Chart.yaml").Key()]:
 				summary.Adopted = append(summary.Adopted, Adopted{chart.String(), chart.Join("Chart.yaml").Key()})
+				summary.declaredCharts = append(summary.declaredCharts, chart.String())
 			}
 		}
 	}
+}
+
+// OnlyGainsRelease reports a chart directory whose files are unchanged, and that the change adds to the "releases" setting.
+func (s *Summary) OnlyGainsRelease(chart string) bool {
+	if s == nil || !slices.Contains(s.declaredCharts, chart) {
+		return false
+	}
+	changed, known := s.gitChanges()
+	return known && !slices.ContainsFunc(changed, func(name string) bool { return chart == "." || strings.HasPrefix(name, chart+"/") })
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
-// isUndeployedTemplate implements Result.IsUndeployed. Only a script or playbook can render a template, and it has to name the template.
-// Such a script can be outside the input, so the template's place must also show that it is not a part of the deployment.
+// isUndeployedTemplate implements Result.IsUndeployed. A script, playbook or Argo CD plugin can render a template.
+// A script can be outside the input, so the template's place must also show that it is not a part of the deployment.
 func (r *run) isUndeployedTemplate(name string, analyzed []string) bool {
 	isFound := func(f File) bool { return f.Found && f.Name == name }
 	if !slices.ContainsFunc(r.out.Files, isFound) && !slices.ContainsFunc(r.out.Templates, isFound) {
@@ -20,7 +20,7 @@ func (r *run) isUndeployedTemplate(name string, analyzed []string) bool {
 	template := r.open(name)
 	summary := &r.out.Summary
 	isAmongManifests := IsManifestName(name) && slices.Contains(analyzed, path.Dir(name))
-	if isAmongManifests || summary.referenced[template.Key()]&read != 0 {
+	if isAmongManifests || summary.referenced[template.Key()]&(read|readByGenerator) != 0 {
 		return false
 	}
 	directory := template.Dir().From(template.Root())
@@ -31,7 +31,7 @@ func (r *run) isUndeployedTemplate(name string, analyzed []string) bool {
 	branch := topLevelPath(template)
 	isInBranch := func(dir string) bool { return branch.Contains(r.open(dir)) }
 	isApart := branch != template && !slices.ContainsFunc(analyzed, isInBranch)
-	return isApart && r.readsAllOf(template.Root()) && !r.isMentioned(template, branch.Base(), "*"+path.Ext(name))
+	return isApart && r.readsAllOf(template.Root()) && !r.isMentioned(template, branch.Base())
 }
 
 // topLevelPath returns the entry of the repository's root directory that contains a path.
@@ -47,18 +47,50 @@ func (r *run) readsAllOf(root source.Path) bool {
 	return r.Recursive && root.InGit() && slices.ContainsFunc(r.entries, func(e *entry) bool { return e.top.Key() == root.Key() })
 }
 
-// isMentioned reports whether a script or a YAML file, such as a playbook, names a template, or a script has a text that can select it.
-func (r *run) isMentioned(template source.Path, selectors ...string) bool {
-	inScript := func(script source.Path) bool {
-		text, _ := script.Read() // an unreadable script names nothing
-		contains := func(word string) bool { return bytes.Contains(text, []byte(word)) }
-		return contains(template.Base()) || slices.ContainsFunc(selectors, contains)
+var (
+	// scriptName matches the files that often run commands, such as bin/deploy, a Jenkinsfile or a Tiltfile.
+	scriptName = regexp.MustCompile(`^[\w-]*[a-z][\w-]*$|\.(py|rb|pl|ps1|bat|cmd|zsh|fish|groovy|gradle|bzl|bazel|just)$`)
+	// runsCommands matches a CI job or an Ansible playbook that can apply manifests.
+	runsCommands = regexp.MustCompile(`kubectl |envsubst|\bk8s:|fileglob|\bwith_items:|\bloop:`)
+)
+
+// readScripts returns the texts of the files that could render a template.
+func (r *run) readScripts() (texts [][]byte) {
+	for _, script := range slices.Concat(r.tooling, r.otherScripts) {
+		text, _ := script.Read() // an unreadable or binary file names nothing
+		texts = append(texts, text)
 	}
-	// A playbook can also loop over names, as in "{{ item }}.yaml.j2".
-	loopsOverFiles := regexp.MustCompile(`(\*|\}\})[\w.-]*` + regexp.QuoteMeta(path.Ext(template.Base())))
-	inYAML := func(e *entry) bool {
-		mayLoop := !IsManifestName(template.Base()) && loopsOverFiles.Match(e.text)
-		return len(e.controllers) == 0 && (mayLoop || bytes.Contains(e.text, []byte(template.Base())))
+	for _, e := range r.entries {
+		if len(e.controllers) == 0 && runsCommands.Match(e.text) {
+			texts = append(texts, e.text)
+		}
 	}
-	return slices.ContainsFunc(r.tooling, inScript) || slices.ContainsFunc(r.entries, inYAML)
+	return texts
+}
+
+// isMentioned reports whether a script or a YAML file names a template. A script can also select it by a directory or an extension.
+func (r *run) isMentioned(template source.Path, directory string) bool {
+	name := template.Base()
+	pattern := regexp.QuoteMeta(name) + "|" + regexp.QuoteMeta(directory)
+	if !IsManifestName(name) { // as in "*.j2" and "{{ item }}.yaml.j2"
+		pattern += `|[*}][\w.-]*` + regexp.QuoteMeta(path.Ext(name))
+	}
+	selects, err := regexp.Compile(pattern)
+	if err != nil { // the name is not UTF-8
+		return true
+	}
+	inYAML := func(e *entry) bool { return len(e.controllers) == 0 && bytes.Contains(e.text, []byte(name)) }
+	return slices.ContainsFunc(r.scriptTexts(), selects.Match) || slices.ContainsFunc(r.entries, inYAML)
+}
+
+// scriptedTemplates returns the template files with routes or policies that a script might deploy.
+func (r *run) scriptedTemplates() (names []string) {
+	for _, template := range r.templates {
+		text, _ := template.Read() // an unreadable file shows no route
+		isCandidate := DeclaresTraffic(text) && !isSamplePath(template)
+		if isCandidate && r.isMentioned(template, template.Dir().From(template.Root())+"/*") {
+			names = append(names, template.String())
+		}
+	}
+	return names
 }
