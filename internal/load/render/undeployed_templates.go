@@ -5,6 +5,8 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strings"
+	"unicode"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
@@ -71,16 +73,25 @@ func (r *run) readScripts() (texts [][]byte) {
 // isMentioned reports whether a script or a YAML file names a template. A script can also select it by a directory or an extension.
 func (r *run) isMentioned(template source.Path, directory string) bool {
 	name := template.Base()
-	pattern := regexp.QuoteMeta(name) + "|" + regexp.QuoteMeta(directory)
-	if !IsManifestName(name) { // as in "*.j2" and "{{ item }}.yaml.j2"
-		pattern += `|[*}][\w.-]*` + regexp.QuoteMeta(path.Ext(name))
-	}
-	selects, err := regexp.Compile(pattern)
-	if err != nil { // the name is not UTF-8
-		return true
+	selects := func(script []byte) bool {
+		if bytes.Contains(script, []byte(name)) || bytes.Contains(script, []byte(directory)) {
+			return true
+		}
+		return !IsManifestName(name) && selectsExtension(script, path.Ext(name))
 	}
 	inYAML := func(e *entry) bool { return len(e.controllers) == 0 && bytes.Contains(e.text, []byte(name)) }
-	return slices.ContainsFunc(r.scriptTexts(), selects.Match) || slices.ContainsFunc(r.entries, inYAML)
+	return slices.ContainsFunc(r.scriptTexts(), selects) || slices.ContainsFunc(r.entries, inYAML)
+}
+
+// selectsExtension finds a file name with a wildcard or variable, such as "*.j2" or "{{ item }}.yaml.j2".
+// A regular expression would be slow, because each template is looked up in every script.
+func selectsExtension(script []byte, extension string) bool {
+	isInName := func(c rune) bool { return unicode.IsLetter(c) || unicode.IsDigit(c) || strings.ContainsRune("_.-", c) }
+	parts := bytes.Split(script, []byte(extension))
+	return slices.ContainsFunc(parts[:max(len(parts)-1, 0)], func(before []byte) bool {
+		before = bytes.TrimRightFunc(before, isInName)
+		return bytes.HasSuffix(before, []byte("*")) || bytes.HasSuffix(before, []byte("}"))
+	})
 }
 
 // scriptedTemplates returns the template files with routes or policies that a script might deploy.
