@@ -1,0 +1,77 @@
+package render
+
+import (
+	"sync"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+)
+
+// Summary describes how the input was read.
+type Summary struct {
+	Files, Kustomizations, FluxKustomizations, Applications int
+
+	Notes        []string
+	Deprecations []string
+	Installers   []Installer
+	// Generated are the Applications whose mesh resources come from a tool that mesh-audit does not run.
+	Generated []string
+	// Destinations and HelmfileEnvironments are the alternatives that the corresponding settings select from.
+	Destinations, HelmfileEnvironments []string
+
+	// A comparison uses the following fields. Loading adds the facts that need decoded resources.
+	Unanalyzed []Unanalyzed
+	Legacy     []Unanalyzed // see legacy.go
+	// NewerFields are the unknown fields of Istio resources. They are unanalyzed if Istio is newer than the supported versions.
+	NewerFields []Unanalyzed
+	Adopted     []Adopted
+	Unset       []string // the variables that have placeholders, in the order of their first use
+	Removed     []Edit   // of Helm values, in no particular order
+	Patched     []Edit   // of kustomizations and patches, in no particular order
+	Definitions map[source.ID][]Definition
+	References  []string // the submodules, symbolic links and Git LFS pointers that were found in directories
+	// UndeployedTemplates is true for each Diagnostic.Document that only undeployed templates contain.
+	UndeployedTemplates map[string]bool
+
+	store          *helm.Store
+	ignored        []*source.IgnoredManifest   // those that would be deployed
+	legacyFlags    map[string][]helm.Parameter // by release
+	specDigests    *sync.Map                   // by a controller's text
+	skippedInvalid *sync.Map                   // file names, by invalidPart
+	declaredCharts []string                    // see OnlyGainsRelease
+	subdirectories []subdirectory
+	roots          []*entry // only if the base of the comparison has subdirectories
+	changedFiles   func() ([]string, error)
+	served         map[string]bool
+	sync           *syncState
+	deployedSets   []deployedSet
+	output         []byte // of Settings.Generator
+	hasUndefined   bool
+	deployed       map[source.ID]bool
+	entries        map[string]bool // by entry.key; true if it was read directly
+	referenced     claims
+	empty          []*entry // see entry.isEmpty
+	unconfirmed    []string // see collectUnconfirmed
+	overlays       []string // those of unconfirmed that modify a kustomization that might be deployed on its own
+	newOverlays    []string // those of overlays that the base lacks
+	hasDestination bool
+	downloaded     map[result.Ref]bool // by step.key
+	builds         map[string]*builtKustomization
+	charts         map[string]*renderedChart
+	values         map[string]map[string]any        // of each release, by step.chartKey
+	outputs        map[result.Ref][]source.Document // by step.key
+
+	releaseSteps     []*step             // those with a Helm release or with unused files of a helmfile
+	templateOutput   map[string][][]byte // of all steps
+	invalidTemplates map[string]bool     // by file name
+	// Relocate, if not nil, was applied to the sources in the summary. It also applies to the gaps that a comparison derives from it.
+	Relocate func(*result.Source)
+
+	helmfiles       map[string]helmfileChoice // by source.Path.Key
+	chartNamespaces map[string]string         // of unreferenced charts, by entry.key
+	referrers       map[string]*referrer      // of plain files, by entry.key
+	scripted        map[string]bool           // the charts that an Installer installs, by source.Path.Key
+	unusedValues    map[string]*step          // the unreferenced charts that were rendered with their defaults, by name
+	placeholders    map[string]bool           // the texts that stand in for secret or missing values
+}
