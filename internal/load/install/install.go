@@ -14,7 +14,6 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
-	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
@@ -67,7 +66,7 @@ func takeReleases(r *load.Result) []*installation {
 		}
 		rel.Rendered = true
 		if !rel.Invalid {
-			r.Gaps = slices.DeleteFunc(r.Gaps, func(g result.Gap) bool { return g.Object == rel.Gap.Object && g.Text == rel.Gap.Text })
+			r.Gaps = slices.DeleteFunc(r.Gaps, rel.IsReportedBy)
 		}
 		if at := slices.Index(r.Elsewhere, snapshot.Key{Namespace: rel.Namespace}); at >= 0 {
 			r.Elsewhere = slices.Delete(r.Elsewhere, at, at+1)

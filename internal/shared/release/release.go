@@ -65,7 +65,11 @@ type Release struct {
 	MayDeployMore bool
 	// ControlPlane marks Istio installation settings that could not be translated. They can affect every proxy.
 	ControlPlane bool
-	// Gap is the gap that reports a release that was not rendered. One Object can declare several releases,
-	// so compare both Object and Text to find it in the input.
+	// Gap is the gap that reports a release that was not rendered.
 	Gap result.Gap
+}
+
+// IsReportedBy reports whether a gap of the input is the release's Gap. The Object is not enough, because it can declare several releases.
+func (r *Release) IsReportedBy(gap result.Gap) bool {
+	return gap.Object == r.Gap.Object && gap.Text == r.Gap.Text
 }
