@@ -85,8 +85,11 @@ func absolute(name string) string {
 		full, _ := slashpath.Abs(name) // reading the path reports any error
 		return cmp.Or(full, name)
 	}
+	if filepath.IsAbs(name) {
+		return name
+	}
 	current, err := os.Getwd()
-	if err != nil || filepath.IsAbs(name) {
+	if err != nil {
 		return name
 	}
 	return current + "/" + name
