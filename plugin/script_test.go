@@ -45,6 +45,7 @@ func (m unwrappedTests) Run() int {
 	if err := os.Setenv("COLUMNS", noWrapping); err != nil {
 		panic(err)
 	}
+	disableResultCache()
 	defer sandbox.KeepProcesses()()
 	status := m.M.Run()
 	if err := workers.stop(); err != nil {
@@ -52,6 +53,16 @@ func (m unwrappedTests) Run() int {
 		return 1
 	}
 	return status
+}
+
+// disableResultCache has the effect of -count=1 on this package alone. To cache a result, go test logs every file access, and then
+// resolves each logged path, also before the next run. These tests make millions of accesses, so that would take several minutes.
+func disableResultCache() {
+	flag.Parse()
+	err := flag.Set("test.testlogfile", "")
+	if err != nil {
+		panic(err)
+	}
 }
 
 func TestMain(m *testing.M) {
