@@ -8,6 +8,7 @@ import (
 
 // TestAmbient compares the prediction for the ambient demo with a real istiod, from the live cluster and from its snapshot.
 func TestAmbient(t *testing.T) {
+	t.Parallel()
 	c, err := startCluster(filepath.Join(scratch, "ambient"), anyAccount)
 	if err != nil {
 		t.Fatal(err)

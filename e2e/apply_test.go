@@ -8,6 +8,7 @@ import (
 // TestApply: a cluster takes the completed demo meshes from kubectl apply, as a
 // whole and in the order in which they are printed, and takes them again.
 func TestApply(t *testing.T) {
+	t.Parallel()
 	for _, demo := range []string{"shop", "gateway-api"} {
 		t.Run(demo, func(t *testing.T) {
 			c, err := startCluster(t.TempDir(), theirAccount)

@@ -70,6 +70,7 @@ func sum(t testing.TB, path string) string {
 // TestReproducible builds an archive again, from a copy of the sources in
 // another place: it is the same.
 func TestReproducible(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("builds the plugin")
 	}

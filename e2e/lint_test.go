@@ -18,6 +18,7 @@ import (
 
 // TestLint checks that lint reports the same resources in a cluster as in its manifests.
 func TestLint(t *testing.T) {
+	t.Parallel()
 	forEachCase(t, func(name, manifests, kubeconfig string) {
 		want := lintObjects(t, kubeconfig, "-f", manifests)
 		have := lintObjects(t, kubeconfig)

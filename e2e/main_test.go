@@ -123,6 +123,7 @@ func startCluster(dir string, a accounts, serverFlags ...string) (*cluster, erro
 	c := &cluster{dir: dir, env: &envtest.Environment{
 		BinaryAssetsDirectory:    filepath.Join(root, "e2e", "bin"),
 		CRDDirectoryPaths:        crds,
+		CRDInstallOptions:        envtest.CRDInstallOptions{MaxTime: time.Minute},
 		ErrorIfCRDPathMissing:    true,
 		ControlPlaneStartTimeout: 3 * time.Minute,
 		ControlPlaneStopTimeout:  time.Minute,
