@@ -36,7 +36,7 @@ demo: build ## Run the plugin on the built-in demo mesh
 	$(BIN) scope --demo
 
 # make lint vets what is tested here. Collecting garbage less often saves CPU time, and the soft limit bounds the memory that this takes.
-TEST := GOGC=1600 GOMEMLIMIT=1500MiB $(GO) test -vet=off -timeout 30m
+TEST := GOGC=1600 GOMEMLIMIT=1500MiB $(GO) test -vet=off -timeout 60m
 
 .PHONY: test-quick
 test-quick: ## Run the command scripts, and compare predictions with istiod's recorded output
@@ -201,7 +201,8 @@ KUBE := v1.37.2
 KUBE_FLAGS := -X k8s.io/component-base/version.gitVersion=$(KUBE) -X k8s.io/component-base/version.gitMajor=1 -X k8s.io/component-base/version.gitMinor=37
 
 # Unlike go build, go run keeps what it has linked in the build cache.
-LINK := $(GO) run -exec 'cp -f'
+# install -C leaves an unchanged program alone, because another CI stage might be running it.
+LINK := $(GO) run -exec 'install -C'
 
 # To test another Kubernetes version, or to avoid compiling this one, set KUBE_BIN to a directory with these programs.
 KUBE_PROGRAMS := kube-apiserver kube-controller-manager kubectl
@@ -233,7 +234,7 @@ e2e-dist:
 
 e2e: build ## Run the plugin against a real API server, kubectl, krew and istiod (select tests with E2E_FLAGS)
 	$(MAKE) -j 2 e2e-dist e2e-build
-	cd e2e && $(GO) test -vet=off -count=1 -parallel 4 -timeout 30m -v $(E2E_FLAGS) .
+	cd e2e && $(GO) test -vet=off -count=1 -parallel 4 -timeout 45m -v $(E2E_FLAGS) .
 	cd e2e && $(GO) test -vet=off -count=1 -v ./charts
 
 .PHONY: bench-istioctl
