@@ -14,6 +14,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
@@ -205,6 +206,7 @@ func TestWriteErrors(t *testing.T) {
 func TestNoProxies(t *testing.T) {
 	for want, gaps := range map[string][]result.Gap{
 		"No proxies found: no pod has an istio-proxy container": nil,
+		"No proxies found, but the analysis is incomplete":      {{Kind: result.Unmodelled, Topic: effect.NotDownloadedTopic}},
 		"No proxies were found, because pods could not be read. If you have access to only one namespace, use --only-namespace": {
 			{Kind: result.Unread, Object: result.Ref{Kind: "Pod"}, All: true, Text: "cannot list pods: forbidden"},
 		},
