@@ -2,6 +2,7 @@ package render
 
 import (
 	"bytes"
+	"cmp"
 	"path"
 	"regexp"
 	"slices"
@@ -31,9 +32,18 @@ func (r *run) isUndeployedTemplate(name string, analyzed []string) bool {
 		return !r.isMentioned(template, directory+"/*")
 	}
 	branch := topLevelPath(template)
-	isInBranch := func(dir string) bool { return branch.Contains(r.open(dir)) }
-	isApart := branch != template && !slices.ContainsFunc(analyzed, isInBranch)
-	return isApart && r.readsAllOf(template.Root()) && !r.isMentioned(template, branch.Base())
+	area := cmp.Or(enclosingSamples(template), branch)
+	isInArea := func(dir string) bool { return area.Contains(r.open(dir)) }
+	isApart := area != template && !slices.ContainsFunc(analyzed, isInArea)
+	return isApart && r.readsAllOf(template.Root()) && !r.isMentioned(template, branch.Base(), area.Base())
+}
+
+// enclosingSamples returns the outermost of the sampleDirectories around a file, or the zero path.
+func enclosingSamples(file source.Path) (samples source.Path) {
+	for dir := file.Dir(); isBelowAny(dir, sampleDirectories) && dir != dir.Dir(); dir = dir.Dir() {
+		samples = dir
+	}
+	return samples
 }
 
 // topLevelPath returns the entry of the repository's root directory that contains a path.
@@ -71,16 +81,27 @@ func (r *run) readScripts() (texts [][]byte) {
 }
 
 // isMentioned reports whether a script or a YAML file names a template. A script can also select it by a directory or an extension.
-func (r *run) isMentioned(template source.Path, directory string) bool {
+func (r *run) isMentioned(template source.Path, directories ...string) bool {
 	name := template.Base()
 	selects := func(script []byte) bool {
-		if bytes.Contains(script, []byte(name)) || bytes.Contains(script, []byte(directory)) {
+		isInScript := func(directory string) bool { return namesDirectory(script, directory) }
+		if bytes.Contains(script, []byte(name)) || slices.ContainsFunc(directories, isInScript) {
 			return true
 		}
 		return !IsManifestName(name) && selectsExtension(script, path.Ext(name))
 	}
 	inYAML := func(e *entry) bool { return len(e.controllers) == 0 && bytes.Contains(e.text, []byte(name)) }
 	return slices.ContainsFunc(r.scriptTexts(), selects) || slices.ContainsFunc(r.entries, inYAML)
+}
+
+// continuesName matches the rest of a longer name, such as "-audit" after "mesh".
+var continuesName = regexp.MustCompile(`^[\w-]`)
+
+// namesDirectory reports whether a script contains the name of a directory, or a glob that starts like "directory/*".
+func namesDirectory(script []byte, directory string) bool {
+	isGlob := strings.HasSuffix(directory, "*")
+	parts := bytes.SplitAfter(script, []byte(directory))
+	return slices.ContainsFunc(parts[1:], func(after []byte) bool { return isGlob || !continuesName.Match(after) })
 }
 
 // selectsExtension finds a file name with a wildcard or variable, such as "*.j2" or "{{ item }}.yaml.j2".
