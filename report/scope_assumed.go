@@ -63,5 +63,13 @@ func proxyRole(p *result.Proxy) string {
 	if p.AssumedFor != "" {
 		return unseen.Sidecars([]string{p.AssumedFor}, 1)
 	}
-	return p.Kind + " of " + cmp.Or(p.Workload, "no workload")
+	return proxyKindText(p.Kind) + " of " + cmp.Or(p.Workload, "no workload")
+}
+
+// proxyKindText replaces "router", which is istiod's name for a gateway.
+func proxyKindText(kind string) string {
+	if kind == result.Router {
+		return "gateway"
+	}
+	return kind
 }

@@ -27,6 +27,7 @@ func limitationsOf(gaps []result.Gap) limitations {
 			l.always = append(l.always, g)
 		case g.Kind == result.Unread, g.Blocking():
 			l.blocking = append(l.blocking, g)
+		case g.Topic == effect.AssumedJWKSTopic: // too small to affect the summary's figures
 		case g.Topic != "":
 			l.byTopic[g.Topic]++
 		case !g.Beside && (g.Kind != result.Assumed || g.Counted):
@@ -109,7 +110,6 @@ func (l limitations) printAssumptions(p *textui.Printer) {
 	}
 	add(effect.AssumedGatewayTopic, "gateway")
 	add(effect.AssumedServiceTopic, "Service")
-	add(effect.AssumedJWKSTopic, "JWKS size")
 	if len(counts) > 0 {
 		p.Text("assumed: " + strings.Join(counts, ", "))
 	}

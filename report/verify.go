@@ -234,7 +234,8 @@ func verifiedWord(p *result.Verified) string {
 
 // verifiedDetails lists what of a proxy is not as predicted.
 func verifiedDetails(w *textui.Printer, p *result.Verified, o VerifyOptions) {
-	w = w.Section(fmt.Sprintf("%s/%s (%s) compared with %s", p.Namespace, result.InCluster(p.Name, p.Cluster), p.Kind, p.Actual))
+	name := result.InCluster(p.Name, p.Cluster)
+	w = w.Section(fmt.Sprintf("%s/%s (%s) compared with %s", p.Namespace, name, proxyKindText(p.Kind), p.Actual))
 	rows := [][]string{{"TYPE", "DIFFERENCE", "NAME", "DETAIL"}}
 	for i := range p.Types {
 		rows = append(rows, differenceRows(&p.Types[i])...)

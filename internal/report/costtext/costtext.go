@@ -111,8 +111,12 @@ func OutsideMesh(c *result.Costs, total int64) string {
 	if len(names) > named {
 		list += " and " + textui.Number(len(names)-named) + " more"
 	}
-	return fmt.Sprintf("%s %s (%s): %s. Sidecars or discoverySelectors can exclude the Services that the mesh does not use.",
-		subject, textui.Bytes(caused), Share(caused, total), list)
+	remedy := "discoverySelectors"
+	if c.Sidecars > 0 {
+		remedy = "Sidecars or discoverySelectors"
+	}
+	return fmt.Sprintf("%s %s (%s): %s. %s can exclude the Services that the mesh does not use.",
+		subject, textui.Bytes(caused), Share(caused, total), list, remedy)
 }
 
 // Namespaces explains the table of namespaces.
