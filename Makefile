@@ -2,7 +2,8 @@
 GO      ?= go
 BIN     := bin/kubectl-mesh_audit
 TOOL    := $(GO) tool -modfile=tools/go.mod
-PKGS    := ./...
+# The slowest packages start first, so that the others use the CPU time that their sequential tests leave idle.
+PKGS    := ./plugin ./internal/dev/groundtruth ./...
 
 # Every target uses the same settings, so that nothing is compiled twice. Only the race detector needs cgo.
 # Omitting debug information makes compiling and linking faster. internal/dev/dist passes the same flags.
@@ -28,8 +29,9 @@ ORIGIN      = $(shell test -e .git && git config remote.origin.url | sed -nE 's,
 REPOSITORY ?= $(or $(GITHUB_REPOSITORY),$(ORIGIN),mesh-audit/mesh-audit)
 INTERNAL   := github.com/mesh-audit/mesh-audit/internal
 
+# Collecting garbage only at the memory limit saves about a tenth of the compiler's CPU time.
 build: ## Build the plugin to bin/
-	$(GO) build -ldflags '-s -w -X $(INTERNAL)/command/setup.buildCommit=$(COMMIT) -X $(INTERNAL)/shared/project.Repository=$(REPOSITORY)' \
+	GOGC=off GOMEMLIMIT=1500MiB $(GO) build -ldflags '-s -w -X $(INTERNAL)/command/setup.buildCommit=$(COMMIT) -X $(INTERNAL)/shared/project.Repository=$(REPOSITORY)' \
 	  -o $(BIN) ./cmd/kubectl-mesh_audit
 
 demo: build ## Run the plugin on the built-in demo mesh
@@ -42,7 +44,7 @@ TEST := GOGC=1600 GOMEMLIMIT=1500MiB $(GO) test -vet=off -timeout 60m
 test-quick: ## Run the command scripts, and compare predictions with istiod's recorded output
 	$(TEST) -run '^Test(Scripts|Oracle.*|Regressions)$$' ./plugin
 
-test: ## Run all tests (MESH_AUDIT_TEST_THOROUGH=1 runs more random cases, as CI does)
+test: ## Run all tests (MESH_AUDIT_TEST_THOROUGH=1 runs more random cases, as .ci/run --long does)
 	$(TEST) $(PKGS)
 
 ##@ More checks
@@ -94,7 +96,7 @@ lint-modules: ## Lint new code in the conformance and e2e modules
 	  (cd $$module && $$linter run --enable $(STRICT) --new-from-rev $(RELEASE)) || exit 1; done
 
 # Each release keeps the Go API of the previous one, so the latest release covers them all.
-API_RELEASE := 22c0f8b6
+API_RELEASE := f3aaa26a
 
 bin/api/%.zip:
 	mkdir -p bin/api && apidiff=$$($(TOOL) -n apidiff) && source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && \
@@ -127,7 +129,7 @@ tidy: ## Check that each module's go.mod is tidy
 ##@ Everyday
 
 generate: ## Regenerate the generated documents
-	$(GO) generate $(PKGS)
+	$(GO) generate ./...
 
 ##@ More checks
 
@@ -237,6 +239,13 @@ e2e: build ## Run the plugin against a real API server, kubectl, krew and istiod
 	cd e2e && $(GO) test -vet=off -count=1 -parallel 4 -timeout 45m -v $(E2E_FLAGS) .
 	cd e2e && $(GO) test -vet=off -count=1 -v ./charts
 
+.PHONY: e2e-capacity e2e-pushes
+e2e-capacity: build e2e-build ## Compare the predicted memory with a real istiod's (needs an otherwise idle machine)
+	cd e2e && $(GO) test -vet=off -count=1 -timeout 30m -v -run TestCapacity .
+
+e2e-pushes: build e2e-build ## Compare the predicted pushes with a real istiod's
+	cd e2e && $(GO) test -vet=off -count=1 -timeout 30m -v -run TestPushes .
+
 .PHONY: bench-istioctl
 bench-istioctl: build e2e-build ## Compare findings, time and API requests with istioctl analyze
 	cd conformance && $(LINK) -ldflags '-s -w' istio.io/istio/istioctl/cmd/istioctl ../e2e/bin/istioctl
@@ -248,7 +257,7 @@ gateway-conformance: build e2e-build ## Check predictions against the Gateway AP
 
 ##@ Release
 
-dist-check: ## Build the release, and test each installation method and the generated CI jobs (needs the tools of .ci/install)
+dist-check: ## Build the release, and test each installation method and the generated CI jobs (needs the tools of .ci/install --long)
 	$(MAKE) -j 2 archives e2e-krew
 	cd e2e && MESH_AUDIT_REPOSITORY=$(REPOSITORY) MESH_AUDIT_PLATFORMS='$(PLATFORMS)' $(GO) test -vet=off -count=1 -timeout 30m ./release
 

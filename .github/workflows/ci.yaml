@@ -3,30 +3,17 @@ on:
   push:
     branches: [main]
   pull_request:
+  workflow_call:
 permissions:
   contents: read
 jobs:
-  # Reports the most common failures long before the other jobs finish.
-  fast:
-    runs-on: ubuntu-latest
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          fetch-depth: 0 # The linter compares with the latest release.
-      - uses: actions/setup-go@v6
-        with:
-          go-version: "1.26"
-          check-latest: true
-          cache-dependency-path: "**/go.sum"
-      - run: make lint test
   check:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # The linter compares with the latest release.
+          fetch-depth: 0 # The linter and make compat compare with releases.
       - uses: actions/setup-go@v6
         with:
           go-version: "1.26"
@@ -52,17 +39,6 @@ jobs:
           check-latest: true
       - run: go build -o bin/ ./cmd/kubectl-mesh_audit
       - run: go test -vet=off -v -run TestPlatforms ./internal/dev/platforms
-  race:
-    runs-on: ubuntu-latest
-    timeout-minutes: 45
-    steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-go@v6
-        with:
-          go-version: "1.26"
-          check-latest: true
-          cache-dependency-path: "**/go.sum"
-      - run: make race
   # Compiles the newest Kubernetes. TestCapacity needs a machine to itself, because istiod's peak memory rises when it is short of CPU.
   e2e:
     runs-on: ubuntu-latest

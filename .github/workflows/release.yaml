@@ -7,7 +7,16 @@ permissions:
   contents: write
   packages: write
 jobs:
+  ci:
+    permissions:
+      contents: read
+    uses: ./.github/workflows/ci.yaml
+  long:
+    permissions:
+      contents: read
+    uses: ./.github/workflows/long.yaml
   release:
+    needs: [ci, long]
     runs-on: ubuntu-latest
     timeout-minutes: 120
     steps:
@@ -19,9 +28,7 @@ jobs:
       - name: Check that action.yaml downloads this release
         run: grep -F "inputs.version || '$GITHUB_REF_NAME'" action.yaml
       - uses: mamba-org/setup-micromamba@v2
-      - run: .ci/install "$RUNNER_TEMP/tools" && echo "$RUNNER_TEMP/tools/bin" >> "$GITHUB_PATH"
-      - run: make test MESH_AUDIT_TEST_THOROUGH=1
-      - run: make vuln
+      - run: .ci/install --long "$RUNNER_TEMP/tools" && echo "$RUNNER_TEMP/tools/bin" >> "$GITHUB_PATH"
       - name: Build twice, compare, and test the installation methods
         run: |
           make dist VERSION="$GITHUB_REF_NAME" IMAGE=mesh-audit:test

@@ -74,7 +74,7 @@ func startRegistry(t *testing.T) (handler http.Handler, digests map[string]strin
 		os.WriteFile(filepath.Join(dir, "htpasswd"), []byte(username+":"+passwordHash+"\n"), 0o600))
 	registry := exec.CommandContext(t.Context(), "docker-registry", "serve", filepath.Join(dir, "config.yaml"))
 	if err := registry.Start(); err != nil {
-		t.Fatalf("%v: run .ci/install", err)
+		t.Fatalf("%v: run .ci/install --long", err)
 	}
 	t.Cleanup(func() { _ = registry.Wait() }) // the end of the test kills it
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {

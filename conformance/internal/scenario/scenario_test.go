@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestCoverage checks that even the short run in .ci/run exercises each kind of behavior that the generator is for.
+// TestCoverage checks that even the few meshes of .ci/run envoy exercise each kind of behavior that the generator is for.
 func TestCoverage(t *testing.T) {
 	const ciMeshes, requests = 6, 250
 	var text strings.Builder

@@ -2,7 +2,7 @@ package meshtest
 
 import "os"
 
-// Thorough reports whether MESH_AUDIT_TEST_THOROUGH is set, as it is in CI.
+// Thorough reports whether MESH_AUDIT_TEST_THOROUGH is set, as it is in .ci/run --long.
 // Call it from a test: go test's cache ignores the variables that package initializers read.
 func Thorough() bool { return os.Getenv("MESH_AUDIT_TEST_THOROUGH") != "" }
 
