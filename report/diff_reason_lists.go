@@ -5,6 +5,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/report/htmlreport"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/reason"
 )
 
@@ -29,7 +30,7 @@ func (v *diffView) limitations() []result.Gap {
 func (v *diffView) unstatedObstacles() []result.Gap {
 	obstacles := v.obstacles()
 	if len(obstacles) == 1 && v.Result == result.GateIncomplete && hasMessage(v.firstReason()) {
-		if problem, _ := splitAdvice(obstacles[0]); ends(problem) == problem {
+		if problem := effect.MessageOf(obstacles[0]).Problem; ends(problem) == problem {
 			return nil
 		}
 	}

@@ -39,7 +39,8 @@ var facts = []fact{
 	{"failure", "1 host will fail", "", withCall(result.CallChange{Fate: result.CallFails, Host: "a", Call: result.Call{Host: "a"}})},
 	{"unknown outcome", "the outcome of", "the outcome of", withCall(result.CallChange{Fate: result.CallUnjudged, Host: "c"})},
 	{"unread source", "no build", "no build", withGap(result.Gap{Kind: result.Unread, Side: "head", Text: "no build"})},
-	{"gap", "hostAliases", "hostAliases", withGap(effect.Unknown("pod-field", editedWorkload, "hostAliases changed. Test it."))},
+	{"gap", "hostAliases", "hostAliases", withGap(effect.Unknown("pod-field", editedWorkload,
+		effect.Problem("hostAliases changed.").Next("Test it.")))},
 	{"download", "no chart", "no chart", withGap(effect.FailedDownload("chart", result.Source{}, "no chart.", true))},
 	{"invalid document", "bad port", "a manifest could not be read: bad port", func(d *result.Diff) {
 		d.Diagnostics = []result.Diagnostic{{Source: result.Source{File: "a.yaml"}, Side: "head", Text: "bad port"}}
@@ -189,7 +190,8 @@ func TestEnvironmentsKeepTheirOwnCause(t *testing.T) {
 	inEnvironment := func(name string) *result.Diff {
 		object := editedWorkload
 		object.Source.File = name + ".yaml"
-		d := diffWith([]fact{{add: withGap(effect.Unknown("pod-field", object, "hostAliases changed. Test it."))}})
+		d := diffWith([]fact{{add: withGap(effect.Unknown("pod-field", object,
+			effect.Problem("hostAliases changed.").Next("Test it.")))}})
 		d.Environment = name
 		gate.Diff(d, nil)
 		return d

@@ -93,10 +93,13 @@ func (e environment) page(input string) *htmlreport.Page {
 		Command: "diff", Subject: d.Base.Label + " → " + d.Head.Label, Input: input,
 		Verdict: htmlreport.Message{Style: style, Label: label, Text: text},
 		Stats:   view.stats(),
-		Next:    joinSentences(next.why, next.text, next.remedy),
+		Next:    joinSentences(next.text, next.remedy),
 	}
 	if cause, _ := view.cause(); cause != "" {
 		page.Alerts = append(page.Alerts, htmlreport.Message{Label: "Cause:", Text: cause})
+	}
+	if next.why != "" {
+		page.Alerts = append(page.Alerts, htmlreport.Message{Label: "Why:", Text: next.why})
 	}
 	if d.Base.Mesh.Partial != "" || d.Head.Mesh.Partial != "" {
 		page.Alerts = append(page.Alerts, htmlreport.Message{Style: textui.Warning, Label: "PARTIAL:", Text: "Only one namespace was read."})

@@ -79,6 +79,12 @@ func idleSummary(idle []result.Idle) string {
 	return listText(names, 1)
 }
 
+// lacksSources reports whether a chart or source was not read.
+func (l limitations) lacksSources() bool {
+	missing := l.byTopic[effect.NotDownloadedTopic] + l.byTopic[effect.OtherRepositoryTopic] + l.byTopic[effect.UnreleasedChartTopic]
+	return missing > 0 || slices.ContainsFunc(l.always, effect.IsFailedDownload)
+}
+
 func (l limitations) printMissingSources(p *textui.Printer) {
 	const label, listReleases = "not analyzed:", `. List deployed charts under "releases".`
 	if n := l.byTopic[effect.NotDownloadedTopic]; n > 0 {

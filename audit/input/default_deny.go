@@ -28,9 +28,9 @@ func defaultDenyGaps(unanalyzed []render.Unanalyzed, base, head *snapshot.Snapsh
 				}
 				reported[policy] = true
 				gaps = append(gaps, effect.Bind(effect.Unknown("generated-default-deny", policy,
-					"The traffic that this policy allowed might now be blocked, because %s generates a default-deny policy that was not analyzed. "+
-						"Keep the policy, or use --on with a cluster snapshot, which has the generated one.",
-					effect.Wording(part.Object.Source.String())), part.Digest))
+					effect.Problem("the traffic that this policy allowed might now be blocked, because %s generates a default-deny policy "+
+						"that was not analyzed.", effect.Wording(part.Object.Source.String())).
+						Next("Keep the policy, or use --on with a cluster snapshot, which has the generated one.")), part.Digest))
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 // identityGaps reports the policies with an unresolved variable in a principal that might name a workload whose
@@ -38,8 +39,10 @@ func identityGaps(parts []render.Unanalyzed, base, head *snapshot.Snapshot) (gap
 		for _, part := range parts {
 			if slices.ContainsFunc(part.Identities, mayDiffer) {
 				gaps = append(gaps, effect.Bind(effect.Unknown("policy-identity", part.Object,
-					"The service account of %s/%s changes, and this policy might refer to the old or the new service account. %s",
-					workload.Namespace, workload.Name, effect.Wording(part.Reason)), is))
+					effect.Problem("the service account of %s/%s changes, and this policy might refer to the old or the new service account.",
+						workload.Namespace, workload.Name).
+						Explain("%s", effect.Wording(textui.Sentence(part.Reason.Problem))).
+						Next("%s", effect.Wording(part.Reason.NextStep))), is))
 			}
 		}
 	}

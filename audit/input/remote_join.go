@@ -19,6 +19,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/install"
 	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // remoteVersion is a remote cluster that is being added to one side of a comparison, or to a single mesh.
@@ -221,7 +222,9 @@ func (v *remoteVersion) attach(name string, snap *snapshot.Snapshot) {
 	for i := range snap.Gaps {
 		g := &snap.Gaps[i]
 		if g.Object.Name == "" {
-			g.Text = "cluster " + name + ": " + g.Text
+			message := effect.MessageOf(*g)
+			message.Problem = "cluster " + name + ": " + message.Problem
+			*g = message.Describe(*g)
 		}
 		if !g.Object.IsZero() {
 			g.Object.Cluster = name

@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/edge"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // settingsKind matches the custom resources in which load balancers and ingress controllers keep settings, such as a health check.
@@ -31,8 +32,8 @@ func (t *parsedText) findProviderResources(d document) {
 		doc.Namespace = cmp.Or(doc.Namespace, t.namespace)
 		t.providerResources = append(t.providerResources, render.Unanalyzed{
 			Object: doc.Ref(), Digest: source.Digest(doc.ID, content), Scope: render.AffectsGateways, OnlyExisting: true,
-			Reason: "It configures a load balancer or ingress controller in a gateway's namespace. " +
-				"Check that clients can still reach the gateway.",
+			Reason: effect.Problem("it configures a load balancer or ingress controller in a gateway's namespace.").
+				Next("Check that clients can still reach the gateway."),
 		})
 	}
 }

@@ -30,14 +30,14 @@ func (t *parsedText) noteRouteOwner(doc source.Document) {
 	_ = doc.Decode(&o) // the resource's name is enough to detect its removal
 	part := render.Unanalyzed{
 		Object: doc.Ref(),
-		Digest: source.Digest(doc.ID, o.Spec.Ref), OnlyExisting: true, Subject: "This resource",
-		Reason: "Its controller creates routes, so requests to its hosts might fail.",
+		Digest: source.Digest(doc.ID, o.Spec.Ref), OnlyExisting: true, Subject: "this resource",
+		Reason: effect.Problem("its controller creates routes, so requests to its hosts might fail."),
 	}
 	t.unanalyzed = append(t.unanalyzed, part)
 	const private = "cluster-local"
 	if labels := o.Metadata.Labels; labels["networking.knative.dev/visibility"] != private &&
 		labels["networking.kserve.io/visibility"] != private {
-		part.Digest, part.Subject = source.Digest(doc.ID, "public"), "The public route of this resource"
+		part.Digest, part.Subject = source.Digest(doc.ID, "public"), "the public route of this resource"
 		t.unanalyzed = append(t.unanalyzed, part)
 	}
 }

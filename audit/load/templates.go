@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 var (
@@ -79,7 +80,8 @@ func (r *Result) addTemplateFile(file render.File, isUndeployed func() bool) {
 				r.Rendering.Unanalyzed = append(r.Rendering.Unanalyzed, part)
 			}
 		case render.DeclaresTraffic(doc.Text): // the output is analyzed, but an edit might not have reached it yet
-			part.Reason = "The file is a template. If the input also contains the up-to-date rendered file, skip the template with --exclude."
+			part.Reason = effect.Problem("the file is a template.").
+				Next("If the input also contains the up-to-date rendered file, skip the template with --exclude.")
 			r.Rendering.Unanalyzed = append(r.Rendering.Unanalyzed, part)
 		}
 	}

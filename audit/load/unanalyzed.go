@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // parsedText is a document with the facts that only a comparison needs.
@@ -37,7 +38,7 @@ func (t *parsedText) findUnanalyzed(text []byte) {
 		if isPolicy, _ := snapshot.CNIPolicyKind(gap.Object.Kind); isPolicy {
 			t.unanalyzed = append(t.unanalyzed, render.Unanalyzed{
 				Object: gap.Object, Digest: policyDigest(gap.Object, text), Scope: render.AffectsPods, Namespace: gap.Object.Namespace,
-				Reason: "This kind of network policy can block connections, but mesh-audit does not evaluate it.",
+				Reason: effect.Problem("this kind of network policy can block connections, but mesh-audit does not evaluate it."),
 			})
 		}
 	}
@@ -50,8 +51,8 @@ func (t *parsedText) findUnanalyzed(text []byte) {
 			if variable := findVariable(spec); variable != "" {
 				t.unanalyzed = append(t.unanalyzed, render.Unanalyzed{
 					Object: result.Ref{Kind: id.Kind, Namespace: id.Namespace, Name: id.Name, Source: o.Source}, Digest: source.Digest(id, spec),
-					Reason: "The resource contains the unresolved variable " + variable +
-						". Render the file first, or set ${NAME} variables with --var.",
+					Reason: effect.Problem("the resource contains the unresolved variable %s.", variable).
+						Next("Render the file first, or set ${NAME} variables with --var."),
 					Identities: variableIdentities(spec),
 				})
 			}

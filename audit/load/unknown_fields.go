@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // unknownField is a field that a newer version of Kubernetes or Istio might have.
@@ -43,8 +44,8 @@ func (out *parsed) noteUnknownField(it *item, ref result.Ref, path string, isIst
 		}
 	}
 	part := render.Unanalyzed{
-		Object: ref, Subject: "The field " + path, Digest: source.Digest(ref.Kind, ref.Namespace, ref.Name, path, value), OnlyNew: true,
-		Reason: "This version of mesh-audit does not know the field. Correct its name, or check its effect.",
+		Object: ref, Subject: "the field " + path, Digest: source.Digest(ref.Kind, ref.Namespace, ref.Name, path, value), OnlyNew: true,
+		Reason: effect.Problem("this version of mesh-audit does not know the field.").Next("Correct its name, or check its effect."),
 	}
 	if !isIstio {
 		part.Namespace = ref.Namespace

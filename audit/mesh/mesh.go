@@ -8,6 +8,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // working is what only the making of a view needs.
@@ -107,8 +108,8 @@ func (m *Mesh) keepRevision(g *gaps) {
 	}
 	slices.Sort(have)
 	have, m.Views = slices.Compact(have), nil
-	g.add(result.Gap{Kind: result.Unread, All: true,
-		Text: "no istiod has revision " + want + ". Available revisions: " + strings.Join(have, ", ")})
+	g.add(effect.Problem("no istiod has revision %s", want).Explain("Available revisions: %s", strings.Join(have, ", ")).
+		Describe(result.Gap{Kind: result.Unread, All: true}))
 }
 
 // Identity is that in the proxy's certificate.

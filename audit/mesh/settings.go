@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/validation"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/yamltext"
 )
 
@@ -141,8 +142,8 @@ type configText struct {
 // refused notes why istiod takes nothing of the text.
 func (t configText) refused(g *gaps, problems []validation.Problem) {
 	for _, p := range problems {
-		g.add(result.Gap{Kind: result.Unread, Code: "invalid-mesh-config", Object: t.ref(p.Field), All: true,
-			Text: t.what + ": " + p.String() + ". istiod rejects the entire configuration and " + t.instead})
+		g.add(effect.Problem("%s: %s", t.what, p.String()).Explain("istiod rejects the entire configuration and %s", t.instead).
+			Describe(result.Gap{Kind: result.Unread, Code: "invalid-mesh-config", Object: t.ref(p.Field), All: true}))
 	}
 }
 

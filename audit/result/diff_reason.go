@@ -35,4 +35,6 @@ type DiffReason struct {
 	Decides bool `json:"decides"`
 	// True if --accept can cover the reason.
 	Acceptable bool `json:"acceptable"`
+	// Message has the parts of Text, if the reason is a Gap that has them.
+	Message GapMessage `json:"-"`
 }

@@ -102,6 +102,8 @@ const (
 	DeniedByPolicy    OutcomeReason = "DeniedByPolicy"    // an AuthorizationPolicy denies the request
 	RedirectedToHTTPS OutcomeReason = "RedirectedToHTTPS" // a redirect changes only the scheme
 	RedirectLoop      OutcomeReason = "RedirectLoop"      // a client that follows the redirect is redirected forever
+
+	NetworkPolicyUnknown OutcomeReason = "NetworkPolicyUnknown" // the input does not show whether a NetworkPolicy allows the connection
 )
 
 // Other is an alternative outcome that some of the requests have because of route weights or fault injection.

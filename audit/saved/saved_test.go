@@ -85,7 +85,7 @@ func (f *filler) fill(v reflect.Value, path string) {
 	if strings.HasSuffix(path, ".Gaps.Digest") || strings.HasSuffix(path, ".Gaps.Facts") { // only a comparison uses them
 		return
 	}
-	if strings.HasSuffix(path, ".Gaps.Topic") { // it affects only the layout of a summary
+	if strings.HasSuffix(path, ".Gaps.Topic") || strings.HasSuffix(path, ".Gaps.Message") { // they affect only the layout of a report
 		return
 	}
 	if strings.HasSuffix(path, ".Idle") || strings.HasSuffix(path, ".IdleProxies") { // a saved mesh has no idle pods

@@ -82,7 +82,8 @@ func (c *classifier) blockOnUnconfirmedClient(v *verdict) {
 	v.category = unused
 	namespace, account := reach.ParsePrincipal(v.Client.Sources[reach.Base].Principal)
 	c.gaps.Block("absent-client", result.Ref{},
-		"The change breaks requests from service account %s/%s, which is listed in an AuthorizationPolicy. "+
-			"No pod in the input uses this service account, but %s. To show that the client sends no requests, use --traffic.",
-		namespace, account, effect.Wording(c.absent.reasons[[2]string{namespace, account}]))
+		effect.Problem("the change breaks requests from service account %s/%s, which is listed in an AuthorizationPolicy.",
+			namespace, account).
+			Explain("No pod in the input uses this service account, but %s.", effect.Wording(c.absent.reasons[[2]string{namespace, account}])).
+			Next("To show that the client sends no requests, use --traffic."))
 }

@@ -40,10 +40,10 @@ func (a *Analysis) newAssumedFailures(head *dataplane.Network) *assumedFailures 
 
 func (f *assumedFailures) report(object result.Ref, prefix effect.Wording, subject, reason string) {
 	f.gaps.Block("route-already-fails", object,
-		"The change removes or alters the route for %s%s, and mesh-audit cannot check the effect. mesh-audit predicts that the route already "+
-			"fails without the change, but the route might work in your cluster. Reason for the predicted failure: %s. "+
-			"Check that no client depends on the route, or add the resources that it needs with -f or --on.",
-		prefix, subject, effect.Wording(reason))
+		effect.Problem("the change removes or alters the route for %s%s, and mesh-audit cannot check the effect.", prefix, subject).
+			Explain("mesh-audit predicts that the route already fails without the change, but the route might work in your cluster. Reason "+
+				"for the predicted failure: %s.", effect.Wording(reason)).
+			Next("Check that no client depends on the route, or add the resources that it needs with -f or --on."))
 }
 
 // checkRequest examines a gateway request that fails in both meshes.

@@ -23,7 +23,7 @@ var limitMessages = map[reach.Limit]string{
 // searchGaps describes the limits that the search reached. A truncated search must not pass a gate.
 func searchGaps(limits []reach.Gap) (gaps []result.Gap) {
 	for _, limit := range limits {
-		gap := effect.Unknown("search-limit", result.Ref{}, limitMessages[limit.Limit], limit.Host+":"+strconv.Itoa(limit.Port))
+		gap := effect.Unknown("search-limit", result.Ref{}, effect.Problem(limitMessages[limit.Limit], limit.Host+":"+strconv.Itoa(limit.Port)))
 		if limit.Limit == reach.UnobtainableToken {
 			gap = result.Gap{Kind: result.Unmodelled, Text: gap.Text}
 		}

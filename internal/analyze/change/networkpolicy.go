@@ -2,7 +2,6 @@ package change
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -57,12 +56,13 @@ func (a *Analysis) markIncomplete(block *dataplane.Block) {
 	if slices.Contains(a.incompletePolicies, namespace) {
 		return
 	}
-	gap := result.Gap{Kind: result.Unmodelled, Code: "network-policies-missing", Object: block.Policies[0], Beside: true, Text: fmt.Sprintf(
-		"some NetworkPolicies of namespace %s are probably missing from the input. Even without the change, the policies in the input block %s "+
-			"from reaching %s. mesh-audit assumes that the missing policies allow the traffic that already appears to be blocked",
-		namespace, block.From, block.To)}
+	message := effect.Problem("some NetworkPolicies of namespace %s are probably missing from the input", namespace).
+		Explain("Even without the change, the policies in the input block %s from reaching %s. "+
+			"mesh-audit assumes that the missing policies allow the traffic that already appears to be blocked", block.From, block.To)
+	gap := message.Describe(result.Gap{Kind: result.Unmodelled, Code: "network-policies-missing", Object: block.Policies[0], Beside: true})
 	isPolicy := func(in result.Input) bool { return in.Ref().Kind == "NetworkPolicy" && in.Ref().Namespace == namespace }
 	if slices.ContainsFunc(a.diff().Inputs, isPolicy) {
+		gap = message.Next("Add the other policies with -f, or use --on with a cluster snapshot.").Describe(gap)
 		gap.Blocks = result.BlocksRequests
 		var versions []string
 		for _, in := range a.diff().Inputs {
@@ -103,10 +103,10 @@ func (a *Analysis) checkSkippedPolicies(ctx context.Context, sides [2]Side, egre
 	for _, f := range findings {
 		if (f.Fate == broken || f.Fate == uncertain) && slices.Contains(reasons, f.After.Reason) {
 			a.diff().Gaps = append(a.diff().Gaps, effect.Unknown("network-policy-denies", result.Ref{},
-				"the NetworkPolicies in the input no longer allow requests from pod %s/%s to %s:%d. "+
-					"The requests will fail unless a NetworkPolicy outside the input allows them. "+
-					"Allow the requests in a NetworkPolicy, or add the other policies with -f or --on.",
-				f.From.Namespace, effect.Wording(f.From.Name), f.Call.Host, f.Call.Port))
+				effect.Problem("the NetworkPolicies in the input no longer allow requests from pod %s/%s to %s:%d.",
+					f.From.Namespace, effect.Wording(f.From.Name), f.Call.Host, f.Call.Port).
+					Explain("The requests will fail unless a NetworkPolicy outside the input allows them.").
+					Next("Allow the requests in a NetworkPolicy, or add the other policies with -f or --on.")))
 			break
 		}
 	}

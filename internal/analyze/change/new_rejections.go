@@ -46,8 +46,9 @@ func (a *Analysis) addRejections(d *result.Diff, base, head Side) {
 	for _, f := range unproven {
 		if rejected.Index(d.Findings.New, f) < 0 {
 			d.Gaps = append(d.Gaps, effect.Unknown("assumed-rejection", f.Object,
-				"An assumed sidecar would reject its configuration because of %s. %s "+unseen.SupplyWorkloads,
-				cmp.Or(f.Field, "this resource"), effect.Wording(f.Cause)))
+				effect.Problem("an assumed sidecar would reject its configuration because of %s.", cmp.Or(f.Field, "this resource")).
+					Explain("%s", effect.Wording(f.Cause)).
+					Next(unseen.SupplyWorkloads)))
 		}
 	}
 	if d.Summary.Rejected = len(d.Findings.New); before.Limited || after.Limited {

@@ -75,8 +75,10 @@ func VerifyOrder(ctx context.Context, base, head Side, d *result.Diff, o Options
 		search.limit = maxRolloutStates
 	}
 	unverified := func(reason string) {
-		text := strings.TrimSpace("cannot confirm a safe order for applying the changed resources: " + reason + ". " + check.example)
-		d.Gaps = append(d.Gaps, effect.Unknown("unverified-order", result.Ref{}, "%s", effect.Wording(text)))
+		d.Gaps = append(d.Gaps, effect.Unknown("unverified-order", result.Ref{},
+			effect.Problem("cannot confirm a safe order for applying the changed resources: %s.", effect.Wording(reason)).
+				Explain("%s", effect.Wording(check.example)).
+				Next("Split the change into smaller changes and check each one.")))
 		d.Order.Steps = nil
 	}
 	switch order := search.extend(nil); {
@@ -89,8 +91,8 @@ func VerifyOrder(ctx context.Context, base, head Side, d *result.Diff, o Options
 	case search.limit == 0:
 		unverified(fmt.Sprintf("the mesh has more than %d proxies", maxOrderProxies))
 	case search.truncated:
-		unverified(fmt.Sprintf("mesh-audit stopped searching for a safe order after it checked %d combinations of old and new resources. "+
-			"Split the change into smaller changes and check each one", search.limit))
+		unverified(fmt.Sprintf("mesh-audit stopped searching for a safe order after it checked %d combinations of old and new resources",
+			search.limit))
 	case check.unknown:
 		unverified("mesh-audit cannot predict the outcome of some requests while the change is only partly applied")
 	default:

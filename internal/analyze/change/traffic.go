@@ -146,8 +146,9 @@ func (c *classifier) blockOnTelemetry(v *verdict) {
 			remedy = "Enable their TCP_OPENED_CONNECTIONS metric"
 		}
 		c.gaps.Block("traffic-not-recorded", by,
-			"This Telemetry %s in namespace %s, so the traffic data cannot show whether the change affects requests from that namespace. %s.",
-			effect.Wording(problem), pod.Namespace, effect.Wording(remedy))
+			effect.Problem("this Telemetry %s in namespace %s, so the traffic data cannot show whether the change affects requests from "+
+				"that namespace.", effect.Wording(problem), pod.Namespace).
+				Next("%s.", effect.Wording(remedy)))
 	}
 }
 

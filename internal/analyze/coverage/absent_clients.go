@@ -28,9 +28,9 @@ func (c *Comparison) checkAbsentClients() {
 			isReported := slices.ContainsFunc(c.Diff.Calls, func(call result.CallChange) bool { return call.Host == target.Service.Host })
 			if remains && !isReported {
 				c.gaps.Add(effect.Bind(effect.Unknown("absent-network-client", target.Service.Ref,
-					"The change stops serving port %d, but NetworkPolicy %s/%s allows a client that is not in the input. "+
-						"Keep the port and its pods, or use --on with a cluster snapshot to check that client.",
-					target.Port.Number, policy.Namespace, policy.Name)))
+					effect.Problem("the change stops serving port %d, but NetworkPolicy %s/%s allows a client that is not in the input.",
+						target.Port.Number, policy.Namespace, policy.Name).
+						Next("Keep the port and its pods, or use --on with a cluster snapshot to check that client."))))
 			}
 		}
 	}

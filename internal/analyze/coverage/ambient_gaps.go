@@ -32,7 +32,8 @@ func (c *Comparison) checkAmbient() {
 	for i := range c.edits {
 		if text := workloads.missingFor(&c.edits[i]); text != "" {
 			c.gaps.Block("ambient-workloads-missing", c.edits[i].Ref(),
-				"%s. Add the workloads to the input, or use --on with a cluster snapshot", effect.Wording(text))
+				effect.Problem("%s.", effect.Wording(text)).
+					Next("Add the workloads to the input, or use --on with a cluster snapshot"))
 		}
 	}
 }
@@ -49,9 +50,10 @@ func (c *Comparison) checkCNIPolicies() {
 	for _, gap := range c.Head.Mesh.Snapshot.Gaps {
 		if isPolicy, _ := snapshot.CNIPolicyKind(gap.Object.Kind); isPolicy && moved[gap.Object.Namespace] != "" {
 			c.gaps.Block("ambient-cni-policy", gap.Object,
-				"mesh-audit does not evaluate this kind of network policy. The policy may block %s after the workload's "+
-					"data plane mode changes. Ambient mode uses TCP port 15008 instead of the application's ports. "+
-					"Check that the policy allows that port.", moved[gap.Object.Namespace])
+				effect.Problem("mesh-audit does not evaluate this kind of network policy.").
+					Explain("The policy may block %s after the workload's data plane mode changes. Ambient mode uses TCP port 15008 instead of "+
+						"the application's ports.", moved[gap.Object.Namespace]).
+					Next("Check that the policy allows that port."))
 		}
 	}
 }
@@ -217,8 +219,9 @@ func (c *Comparison) checkUnknownWaypoints() {
 	for i := range c.edits {
 		ref := c.edits[i].Ref()
 		if waypoint := after[ref.Namespace]; waypoint != "" && before[ref.Namespace] != "" && slices.Contains(waypointKinds, ref.Kind) {
-			c.gaps.Block("unknown-waypoint", ref, "this change can affect requests through waypoint %s, which cannot be analyzed. "+
-				"The input must contain the waypoint's Gateway, and its class must be istio-waypoint", waypoint)
+			c.gaps.Block("unknown-waypoint", ref,
+				effect.Problem("this change can affect requests through waypoint %s, which cannot be analyzed.", waypoint).
+					Next("Add the waypoint's Gateway to the input, and check that its class is istio-waypoint"))
 		}
 	}
 }

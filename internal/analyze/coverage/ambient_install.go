@@ -7,6 +7,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // checkNodeAgents reports each change that probably stops ztunnel or the CNI plugin. Traces assume that
@@ -20,22 +21,25 @@ func (c *Comparison) checkNodeAgents() {
 	if removed := findDaemonSet(base, isCNI); removed != nil && findDaemonSet(head, isCNI) == nil &&
 		slices.ContainsFunc(c.Head.Pods(), func(p *dataplane.Pod) bool { return p.Ambient }) {
 		c.gaps.Block("cni-removed", removed.Ref(),
-			"istio-cni is removed. Unless it is installed elsewhere, new pods are not added to ambient mode. "+
-				"Restore istio-cni, or add its new manifests with -f.")
+			effect.Problem("istio-cni is removed.").
+				Explain("Unless it is installed elsewhere, new pods are not added to ambient mode.").
+				Next("Restore istio-cni, or add its new manifests with -f."))
 	}
 	switch before, after := findDaemonSet(base, dataplane.IsZtunnel), findDaemonSet(head, dataplane.IsZtunnel); {
 	case before == nil:
 	case after == nil:
 		c.gaps.Block("ztunnel-removed", before.Ref(),
-			"ztunnel is removed. Unless it is installed elsewhere, all traffic of the pods in ambient mode fails. "+
-				"Restore ztunnel, or add its new manifests with -f.")
+			effect.Problem("ztunnel is removed.").
+				Explain("Unless it is installed elsewhere, all traffic of the pods in ambient mode fails.").
+				Next("Restore ztunnel, or add its new manifests with -f."))
 	default:
 		for _, name := range []string{"XDS_ADDRESS", "CA_ADDRESS"} {
 			was, is := dataplane.ZtunnelSetting(before, name), dataplane.ZtunnelSetting(after, name)
 			if was != "" && is != "" && !matchesIstiod(head, is) && (was != is || matchesIstiod(base, was)) {
-				c.gaps.Block("ztunnel-address", after.Ref(), "ztunnel has %s=%s, which matches no istiod in the input. "+
-					"If ztunnel cannot connect, all traffic of the pods in ambient mode fails. "+
-					"Correct the address, or add the manifests of that istiod with -f.", name, is)
+				c.gaps.Block("ztunnel-address", after.Ref(),
+					effect.Problem("ztunnel has %s=%s, which matches no istiod in the input.", name, is).
+						Explain("If ztunnel cannot connect, all traffic of the pods in ambient mode fails.").
+						Next("Correct the address, or add the manifests of that istiod with -f."))
 				break
 			}
 		}

@@ -49,9 +49,10 @@ func (c *Comparison) checkGatewayAccess(before, after *mesh.View) {
 	for _, level := range slices.Sorted(maps.Keys(lost)) {
 		hosts, loss := slices.Sorted(maps.Keys(lost[level])), accessLosses[level]
 		if first := lost[level][hosts[0]]; len(hosts) > 1 {
-			c.gaps.Block(loss.code, first, fmt.Sprintf(loss.format, "%d Services, including this one")+clientsElsewhere, len(hosts))
+			c.gaps.Block(loss.code, first,
+				effect.Problem(fmt.Sprintf(loss.format, "%d Services, including this one")+clientsElsewhere, len(hosts)).Next(addClusters))
 		} else {
-			c.gaps.Block(loss.code, first, loss.format+clientsElsewhere, effect.Wording("this Service"))
+			c.gaps.Block(loss.code, first, effect.Problem(loss.format+clientsElsewhere, effect.Wording("this Service")).Next(addClusters))
 		}
 	}
 }
@@ -67,15 +68,16 @@ func hasReadyPods(view *mesh.View, backend dataplane.Backend) bool {
 
 // checkNetworkAccess reports the changes to how local clients reach other networks.
 func (c *Comparison) checkNetworkAccess(before, after *mesh.View) {
-	const elsewhere = ", which affects requests to clusters that are not in the input. Add those clusters with --remote"
+	const elsewhere = ", which affects requests to clusters that are not in the input"
 	networks := before.Networks.GetNetworks()
 	for _, name := range slices.Sorted(maps.Keys(networks)) {
 		if !proto.Equal(networks[name], after.Networks.GetNetworks()[name]) {
-			c.gaps.Block("mesh-networks", result.Ref{}, "network %s changes in meshNetworks"+elsewhere, name)
+			c.gaps.Block("mesh-networks", result.Ref{}, effect.Problem("network %s changes in meshNetworks"+elsewhere, name).Next(addClusters))
 		}
 	}
 	if before.Config.GetEnableAutoMtls().GetValue() && !after.Config.GetEnableAutoMtls().GetValue() {
-		c.gaps.Block("auto-mtls-off", after.SettingSource(after.Home.Snapshot, "enableAutoMtls"), "enableAutoMtls is turned off"+elsewhere)
+		c.gaps.Block("auto-mtls-off", after.SettingSource(after.Home.Snapshot, "enableAutoMtls"),
+			effect.Problem("enableAutoMtls is turned off"+elsewhere).Next(addClusters))
 	}
 	was, is := networkViews(before), networkViews(after)
 	for _, name := range slices.Sorted(maps.Keys(is)) {
@@ -83,8 +85,8 @@ func (c *Comparison) checkNetworkAccess(before, after *mesh.View) {
 		hidden := func(network string) bool { return !slices.Contains(is[name], network) }
 		if existed && len(is[name]) > 0 && (len(old) == 0 || slices.ContainsFunc(old, hidden)) {
 			c.gaps.Add(effect.Bind(effect.Unknown("network-view", result.Ref{},
-				"ISTIO_META_REQUESTED_NETWORK_VIEW now limits %s to endpoints in network %s"+elsewhere,
-				name, strings.Join(is[name], ", "))))
+				effect.Problem("ISTIO_META_REQUESTED_NETWORK_VIEW now limits %s to endpoints in network %s"+elsewhere,
+					name, strings.Join(is[name], ", ")).Next(addClusters))))
 		}
 	}
 }
@@ -110,14 +112,17 @@ func (c *Comparison) checkFixedAddresses() {
 		old, now := serviceWithAddress(base, address), serviceWithAddress(head, address)
 		switch use := is[address]; {
 		case old != nil && (now == nil || !declaresAddress(now.Spec, address)) && changesAddresses(old, head.Snapshot):
-			c.gaps.Block("address-removed", old.Ref(), "this Service no longer has the address %s, but %s still refers to that address. "+
-				"Connections to it fail unless another load balancer takes it over. "+
-				"Restore the address, or update the setting that refers to it.", address, effect.Wording(use.setting))
+			c.gaps.Block("address-removed", old.Ref(),
+				effect.Problem("this Service no longer has the address %s, but %s still refers to that address.",
+					address, effect.Wording(use.setting)).
+					Explain("Connections to it fail unless another load balancer takes it over.").
+					Next("Restore the address, or update the setting that refers to it."))
 		case now == nil && was[address] == fixedAddress{} && use.network != "" && head.Multicluster() &&
 			slices.Contains(slices.Collect(maps.Values(was)), use):
 			c.gaps.Add(effect.Bind(effect.Unknown("unknown-gateway-address", result.Ref{},
-				"meshNetworks now lists %s as a gateway address of network %s, "+
-					"but no Service in the input has that address. Check that the address belongs to the east-west gateway", address, use.network)))
+				effect.Problem("meshNetworks now lists %s as a gateway address of network %s, but no Service in the input has that address.",
+					address, use.network).
+					Next("Check that the address belongs to the east-west gateway"))))
 		}
 	}
 }

@@ -24,8 +24,8 @@ func (c *Comparison) checkMembership() {
 		}
 		before := base.Clusters[i]
 		was, is := before.Snapshot.Membership(), after.Snapshot.Membership()
-		report := func(code result.GapCode, format string, args ...any) {
-			gap := effect.Unknown(code, cmp.Or(is.Object, was.Object), format, args...)
+		report := func(code result.GapCode, message effect.Message) {
+			gap := effect.Unknown(code, cmp.Or(is.Object, was.Object), message)
 			c.gaps.Add(effect.Bind(gap, is.ClusterID, is.Role, is.PrimaryAddress, is.CAAddress, is.Networks))
 		}
 		hasPeers := head.Multicluster() || base.Views[0].MissingClusters != nil
@@ -36,40 +36,48 @@ func (c *Comparison) checkMembership() {
 				id = effect.Wording("that of the primary")
 			}
 			report("cluster-id",
-				"the cluster ID changes from %s to %s. istiod rejects proxies with an unknown cluster ID. Check that Istio's remote secrets "+
-					"use the new ID, because mesh-audit does not read them", was.ClusterID, id)
+				effect.Problem("the cluster ID changes from %s to %s", was.ClusterID, id).
+					Explain("istiod rejects proxies with an unknown cluster ID").
+					Next("Check that Istio's remote secrets use the new ID, because mesh-audit does not read them"))
 		}
 		if is.Role == snapshot.RoleRemote && was.PrimaryAddress != "" && was.PrimaryAddress != is.PrimaryAddress {
-			report("primary-address", "the address of the primary cluster's istiod (remotePilotAddress or injectionURL) changes. "+
-				"Check that the cluster can still reach istiod")
+			report("primary-address", effect.Problem("the address of the primary cluster's istiod (remotePilotAddress or injectionURL) changes").
+				Next("Check that the cluster can still reach istiod"))
 		}
 		if was.Role == snapshot.RoleRemote && is.Role == "" && len(after.Snapshot.Istiods) == 0 &&
 			!after.Snapshot.Has(snapshot.Key{Kind: was.Object.Kind, Name: was.Object.Name}) {
-			report("remote-profile-removed", "the cluster's Istio installation (remote profile) is removed. Unless it is installed in another way, "+
-				"new pods get no sidecar and proxies cannot reach istiod. Check that the cluster keeps its installation")
+			report("remote-profile-removed", effect.Problem("the cluster's Istio installation (remote profile) is removed").
+				Explain("Unless it is installed in another way, new pods get no sidecar and proxies cannot reach istiod").
+				Next("Check that the cluster keeps its installation"))
 		}
 		if was.Role != "" && is.Role != "" && was.CAAddress != is.CAAddress {
-			report("ca-address", "the certificate authority (global.caAddress) changes. Requests between clusters fail unless all clusters "+
-				"share a root certificate, which mesh-audit cannot check. Compare the root certificates of the clusters")
+			report("ca-address", effect.Problem("the certificate authority (global.caAddress) changes").
+				Explain("Requests between clusters fail unless all clusters share a root certificate, which mesh-audit cannot check").
+				Next("Compare the root certificates of the clusters"))
 		}
 		c.checkRemoteSecrets(before.Snapshot, after.Snapshot)
 		servesRemotes := !head.Multicluster() || slices.ContainsFunc(head.Clusters, func(other *mesh.Cluster) bool { return !other.Primary })
 		if was.Role == snapshot.RoleExternal && is.Role != snapshot.RoleExternal && after.Primary && servesRemotes {
 			report("external-istiod-off",
-				"externalIstiod is turned off, so istiod stops managing the webhooks and root certificates of remote clusters")
+				effect.Problem("externalIstiod is turned off, so istiod stops managing the webhooks and root certificates of remote clusters").
+					Next("Restore the setting, or check that no remote cluster uses this istiod"))
 		}
 		if ns := managedNamespace(base, before); ns != nil && !after.Primary && managedNamespace(head, after) == nil {
-			c.gaps.Block("control-plane-clusters", ns.Ref(), "annotation %s no longer names the primary cluster, "+
-				"so the primary cluster's istiod stops managing this cluster's webhooks and root certificates", controlPlaneClusters)
+			c.gaps.Block("control-plane-clusters", ns.Ref(),
+				effect.Problem("annotation %s no longer names the primary cluster, so the primary cluster's istiod stops managing this "+
+					"cluster's webhooks and root certificates", controlPlaneClusters).
+					Next("Restore the annotation, or check that another istiod manages this cluster"))
 		}
 		if p := proxyInOldNetwork(head, after, was.Networks, is.Networks); p != nil {
 			report("network-after-restart",
-				"the change moves pods to a different network when they restart. The effect is unknown, because mesh-audit does not simulate "+
-					"the restart. For example, pod %s is still analyzed as part of network %q", effect.Wording(p.Namespace+"/"+p.Name), p.Network)
+				effect.Problem("the change moves pods to a different network when they restart").
+					Explain("The effect is unknown, because mesh-audit does not simulate the restart. "+
+						"For example, pod %s is still analyzed as part of network %q", effect.Wording(p.Namespace+"/"+p.Name), p.Network).
+					Next("Restart one workload first, and test its requests to and from the other clusters"))
 		} else if !head.Multicluster() && hasPeers && networkChanges(was.Networks, is.Networks) {
 			report("cluster-network",
-				"the change modifies this cluster's Istio network settings. This affects other clusters that are not in the input. "+
-					"Add those clusters with --remote")
+				effect.Problem("the change modifies this cluster's Istio network settings").
+					Explain("This affects other clusters that are not in the input").Next(addClusters))
 		}
 	}
 }
@@ -81,9 +89,9 @@ func (c *Comparison) checkRemoteSecrets(before, after *snapshot.Snapshot) {
 		same := func(r result.Ref) bool { return r.Namespace == old.Namespace && r.Name == old.Name }
 		if !slices.ContainsFunc(kept, same) && !after.Running() { // Secrets are not read from a running cluster
 			c.gaps.Add(effect.Bind(effect.Unknown("remote-secret-removed", old,
-				"this remote secret is removed or loses its istio/multiCluster label. "+
-					"Unless another Secret replaces it, istiod stops discovering the Services and endpoints of that cluster. "+
-					"Restore the Secret and its label, or check that no client needs that cluster.")))
+				effect.Problem("this remote secret is removed or loses its istio/multiCluster label.").
+					Explain("Unless another Secret replaces it, istiod stops discovering the Services and endpoints of that cluster.").
+					Next("Restore the Secret and its label, or check that no client needs that cluster."))))
 		}
 	}
 }
@@ -97,8 +105,10 @@ func (c *Comparison) checkMergedNetworks() {
 			isA, hasA := after[a.RemoteName()]
 			isB, hasB := after[b.RemoteName()]
 			if wasA != "" && wasB != "" && wasA != wasB && hasA && hasB && (isA == isB || isA == "" || isB == "") {
-				c.gaps.Block("networks-merged", result.Ref{}, "clusters %s and %s are no longer in different networks, so requests between "+
-					"them fail unless their pods can connect directly", a.Name, b.Name)
+				c.gaps.Block("networks-merged", result.Ref{},
+					effect.Problem("clusters %s and %s are no longer in different networks, so requests between them fail unless their pods "+
+						"can connect directly", a.Name, b.Name).
+						Next("Check that the pods of both clusters can reach each other, or restore the networks"))
 			}
 		}
 	}

@@ -21,8 +21,8 @@ func (c *Comparison) checkDNSProxy() {
 		for _, svc := range after.Proxy().View.Services {
 			if svc.Entry != nil && (len(svc.Entry.Spec.GetEndpoints()) > 0 || svc.Entry.Spec.GetWorkloadSelector() != nil) {
 				c.gaps.Add(effect.Bind(effect.Unknown("dns-proxy-off", svc.Ref,
-					"DNS proxying is turned off for %s, so %s is reachable by name only if the cluster's DNS can resolve it",
-					workloadName(pod), svc.Host)))
+					effect.Problem("DNS proxying is turned off for %s, so %s is reachable by name only if the cluster's DNS can resolve it",
+						workloadName(pod), svc.Host))))
 			}
 		}
 		break

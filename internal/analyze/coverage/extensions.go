@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // checkExtensions covers edits to the filters that a proxy receives apart from its listeners (ECDS). Traces see only their names.
@@ -18,7 +19,7 @@ func (c *Comparison) checkExtensions() {
 			return change.Type == "ecds" && change.Kind == result.Changed && slices.Contains(change.Inputs, in.ID)
 		}) {
 			c.gaps.Block("filter-configuration", in.Ref(),
-				"The change reconfigures a filter that can deny or reroute requests, and that mesh-audit does not simulate.")
+				effect.Problem("the change reconfigures a filter that can deny or reroute requests, and that mesh-audit does not simulate."))
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/idle"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
 // checkFields looks up each edited field of a Service or pod template. The specs of Istio and the Gateway API are modeled.
@@ -81,8 +82,10 @@ func (c *Comparison) isBehindService(w *snapshot.Workload) bool {
 func (c *Comparison) checkField(object result.Ref, path, displayed, value string) {
 	switch row := effect.Of(path); row.Status {
 	case effect.NotAnalyzed:
-		gap := effect.Unknown("unanalyzed-field", object, "%s changed, and mesh-audit does not analyze this field. %s", displayed,
-			effect.Wording(strings.TrimSpace(row.Advice+" Test the change in a cluster.")))
+		gap := effect.Unknown("unanalyzed-field", object,
+			effect.Problem("%s changed, and mesh-audit does not analyze this field.", displayed).
+				Explain("%s", effect.Wording(row.Advice)).
+				Next("Test the change in a cluster."))
 		gap.Field = displayed
 		gap.Digest = effect.Digest(value)
 		c.gaps.Add(gap)
@@ -124,8 +127,9 @@ func (c *Comparison) checkServicesWithoutPods() {
 		}
 		if pods := head.Inventory().Workloads(ref.Namespace); pods.Presence == inventory.Unknown {
 			c.gaps.Block("service-pods-missing", in.Ref(),
-				"The change removes this Service or edits its selector or ports, so requests might no longer reach its pods. "+
-					"The workload of those pods is not in the input, and %s.", effect.Wording(pods.Reason))
+				effect.Problem("the change removes this Service or edits its selector or ports, so requests might no longer reach its pods.").
+					Explain("The workload of those pods is not in the input, and %s.", effect.Wording(pods.Reason)).
+					Next(unseen.SupplyWorkloads))
 		}
 	}
 }

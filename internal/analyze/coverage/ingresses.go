@@ -54,22 +54,25 @@ func (c *Comparison) requestsFor(rule *dataplane.IngressRule) (requests []datapl
 // compareIngressRules compares the rules that serve a request before and after the change. now is nil if there is none.
 func (c *Comparison) compareIngressRules(old, now *dataplane.IngressRule, isTraced bool) {
 	if !isTraced && (now == nil || now.Target() != old.Target()) {
-		c.gaps.Block("ingress-rule", cmp.Or(now, old).Object, "Requests for %s%s might no longer reach the gateway's Service %s, "+
-			"because no Ingress rule matches them or another rule takes precedence. Check the hosts, paths, backends and rule order.",
-			old.Host, old.Path, old.Target())
+		c.gaps.Block("ingress-rule", cmp.Or(now, old).Object,
+			effect.Problem("requests for %s%s might no longer reach the gateway's Service %s, because no Ingress rule matches them or "+
+				"another rule takes precedence.", old.Host, old.Path, old.Target()).
+				Next("Check the hosts, paths, backends and rule order."))
 		return
 	}
 	if now == nil || !now.FrontsGateway {
 		return
 	}
 	if old.ClassName != now.ClassName {
-		c.gaps.Block("ingress-class", now.Object, "The Ingress class of a gateway changed from %q to %q. "+
-			"Check that a controller serves the new class, and that DNS points to it.", old.ClassName, now.ClassName)
+		c.gaps.Block("ingress-class", now.Object,
+			effect.Problem("the Ingress class of a gateway changed from %q to %q.", old.ClassName, now.ClassName).
+				Next("Check that a controller serves the new class, and that DNS points to it."))
 		return
 	}
 	if closed := effect.Unmatched(old.ListenPorts(), now.ListenPorts(), strings.Clone); len(closed) > 0 {
 		c.gaps.Block("ingress-port", now.Object,
-			"The Ingress no longer accepts %s. Check that no client uses it.", effect.Wording(strings.Join(closed, " or ")))
+			effect.Problem("the Ingress no longer accepts %s.", effect.Wording(strings.Join(closed, " or "))).
+				Next("Check that no client uses it."))
 	}
 	c.checkProviderAnnotations(old.Ingress, now.Ingress, old.ToGateway)
 	c.checkProviderAnnotations(&old.Service().Meta, &now.Service().Meta, old.ToGateway)
@@ -84,7 +87,7 @@ func (c *Comparison) checkIngressPaths() {
 	for _, rule := range c.Head.IngressRules() {
 		entersMesh := rule.FrontsGateway || rule.Pod.HasProxy()
 		if problem := rule.PathProblem(); entersMesh && problem != "" && !known[problem] && rule.Ingress.ProviderAnnotations != nil {
-			c.gaps.Block("ingress-path", rule.Object, "%s.", effect.Wording(problem))
+			c.gaps.Block("ingress-path", rule.Object, effect.Problem("%s.", effect.Wording(problem)))
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/shared/edge"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 // editedServices includes the Services that istiod generates for the edited Gateways.
@@ -40,26 +41,29 @@ func (c *Comparison) checkBalancerAnnotations(before, after *dataplane.Service) 
 		return
 	}
 	isGateway := slices.ContainsFunc(c.Head.In(after.Cluster).Backends(after), (*dataplane.Pod).IsGateway)
-	report := func(code result.GapCode, format string, args ...any) {
+	report := func(code result.GapCode, message effect.Message) {
 		if isGateway {
-			c.gaps.Block(code, after.Ref(), format, args...)
+			c.gaps.Block(code, after.Ref(), message)
 		} else {
-			c.warn(after.Ref(), fmt.Sprintf(format, args...))
+			c.warn(after.Ref(), textui.Sentence(message.String()))
 		}
 	}
 	if port := edge.UnservedHealthPort(after.Annotations, after.Spec); port != "" &&
 		port != edge.UnservedHealthPort(before.Annotations, before.Spec) {
-		report("health-check-port", "The load balancer's health check uses port %s, which its targets might not serve. "+
-			"If the targets are nodes, use one of the Service's node ports.", port)
+		report("health-check-port", effect.Problem("the load balancer's health check uses port %s, which its targets might not serve.", port).
+			Next("If the targets are nodes, use one of the Service's node ports."))
 	}
 	for i := 0; !isGateway && i < len(after.Spec.Ports); i++ {
 		switch old, now := before.Listener(&after.Spec.Ports[i]), after.Listener(&after.Spec.Ports[i]); {
 		case old.Scheme == edge.InternetFacing && now.Scheme == edge.Internal:
-			c.gaps.Block("balancer-internal", after.Ref(), "The load balancer becomes internal. Check that no client connects from the internet.")
+			c.gaps.Block("balancer-internal", after.Ref(),
+				effect.Problem("the load balancer becomes internal.").
+					Next("Check that no client connects from the internet."))
 			return
 		case old.ProxyProtocol != now.ProxyProtocol || old.TerminatesTLS != now.TerminatesTLS:
 			report("balancer-protocol",
-				"The load balancer's TLS or PROXY protocol setting changed. Check that the application accepts the new protocol.")
+				effect.Problem("the load balancer's TLS or PROXY protocol setting changed.").
+					Next("Check that the application accepts the new protocol."))
 			return
 		}
 	}
@@ -92,8 +96,9 @@ func (c *Comparison) checkProviderAnnotations(before, after *snapshot.Meta, isTr
 	}
 	unmodeled, unverifiable := edge.UntracedEdits(old, now, isTraced)
 	for _, name := range unmodeled {
-		gap := effect.Unknown("provider-annotation", after.Ref(), "Annotation %s changed, but mesh-audit does not model it. "+
-			"Check that clients can still reach the gateway.", name)
+		gap := effect.Unknown("provider-annotation", after.Ref(),
+			effect.Problem("Annotation %s changed, but mesh-audit does not model it.", name).
+				Next("Check that clients can still reach the gateway."))
 		gap.Field = fmt.Sprintf("metadata.annotations[%q]", name)
 		gap.Digest = fmt.Sprintf("%.4x", sha256.Sum256([]byte(now[name])))
 		if first := edge.FirstListenerEdit(old, now); first != "" && edge.Reads(name) {

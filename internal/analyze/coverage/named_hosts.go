@@ -24,9 +24,10 @@ func (c *Comparison) checkOperatorHosts() {
 		i := slices.IndexFunc(removed, mayCreate)
 		if r.Undefined && i >= 0 && !slices.ContainsFunc(kept, mayCreate) && c.selectsClient(r) {
 			c.gaps.Add(effect.Bind(effect.Unknown("operator-host", r.Source,
-				"The change removes or renames %s %s/%s, whose operator might create Service %s. %s still names that Service. "+
-					"Update the host in that workload, or check that the Service still exists after the change.",
-				removed[i].Kind, removed[i].Namespace, removed[i].Name, r.Service().Name, r.Client)))
+				effect.Problem("the change removes or renames %s %s/%s, whose operator might create Service %s.",
+					removed[i].Kind, removed[i].Namespace, removed[i].Name, r.Service().Name).
+					Explain("%s still names that Service.", r.Client).
+					Next("Update the host in that workload, or check that the Service still exists after the change."))))
 		}
 	}
 }
@@ -60,7 +61,8 @@ func (c *Comparison) checkNamedPods() {
 		}
 		if r.Pod() != "" && resolves(c.Base, r) && !slices.ContainsFunc(named, isAlternative) && c.selectsClient(r) {
 			c.gaps.Add(effect.Bind(effect.Unknown("named-pod-removed", r.Source,
-				"%s names %s, but the change removes that pod. Update the address, or keep the replica.", r.Client, r.Name)))
+				effect.Problem("%s names %s, but the change removes that pod.", r.Client, r.Name).
+					Next("Update the address, or keep the replica."))))
 		}
 	}
 }

@@ -30,7 +30,7 @@ func (c *Comparison) checkZtunnelNodes() {
 	nodes, daemonSet := c.Head.NodesWithoutZtunnel()
 	if i := slices.IndexFunc(nodes, func(node string) bool { return !slices.Contains(known, node) }); i >= 0 {
 		c.gaps.Add(effect.Bind(effect.Unknown("ztunnel-placement", daemonSet.Ref(),
-			"ztunnel does not run on Node %s, so ambient pods there cannot start or connect. "+
-				"Let the DaemonSet select that node, or keep ambient pods away from it.", nodes[i])))
+			effect.Problem("ztunnel does not run on Node %s, so ambient pods there cannot start or connect.", nodes[i]).
+				Next("Let the DaemonSet select that node, or keep ambient pods away from it."))))
 	}
 }

@@ -8,7 +8,10 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
+
+const declarePort = "If the application listens on port %s, add it to the container's ports."
 
 // checkProbedPorts reports a targetPort that leaves the only kind of port that a pod is known to listen on: that of a probe.
 // Without such a probe, it only warns if the application might have moved too. Traces cover the pods that declare their ports.
@@ -37,12 +40,14 @@ func (c *Comparison) checkProbedPort(service result.Ref, pod *dataplane.Pod, old
 	switch {
 	case now == 0, old == 0, now == old, isDeclared, declaresOthers, isProbed(now):
 	case isProbed(old):
-		c.gaps.Block("probed-port", service, "targetPort changed from %d to %d, but the probes of %s still use port %[1]d. "+
-			"If the application listens on port %[2]d, add it to the container's ports.", old, now, workloadName(pod))
+		c.gaps.Block("probed-port", service,
+			effect.Problem("targetPort changed from %d to %d, but the probes of %s still use port %[1]d.", old, now, workloadName(pod)).
+				Next(declarePort, effect.Wording(fmt.Sprint(now))))
 	case pod.IsGateway(), pod.IsWaypoint():
 	case c.keepsItsPorts(pod):
-		c.gaps.Block("undeclared-port", service, "targetPort changed from %d to %d, but %s declares no ports. "+
-			"If the application listens on port %[2]d, add it to the container's ports.", old, now, workloadName(pod))
+		c.gaps.Block("undeclared-port", service,
+			effect.Problem("targetPort changed from %d to %d, but %s declares no ports.", old, now, workloadName(pod)).
+				Next(declarePort, effect.Wording(fmt.Sprint(now))))
 	default:
 		c.warn(service, fmt.Sprintf("targetPort changed from %d to %d, which the pods do not declare. "+
 			"Requests fail unless the application listens on port %[2]d.", old, now))

@@ -37,8 +37,9 @@ func (c *Comparison) checkHiddenProviders() {
 		if s := scopeOf(pod.Proxy()); s.Sidecar != nil && stopsImporting(scopeOf(previous), s) {
 			by := uses[0].By
 			c.gaps.Block("provider-not-imported", s.Sidecar.Ref(),
-				"This Sidecar no longer imports some services, and extension provider %s (used by %s %s/%s) might need one of them. To check this, "+
-					"supply the mesh configuration with --mesh-config.", uses[0].Name, by.Kind, by.Namespace, by.Name)
+				effect.Problem("this Sidecar no longer imports some services, and extension provider %s (used by %s %s/%s) might need one "+
+					"of them.", uses[0].Name, by.Kind, by.Namespace, by.Name).
+					Next("To check this, supply the mesh configuration with --mesh-config."))
 		}
 	}
 }
@@ -59,8 +60,9 @@ func (c *Comparison) checkUndefinedCallouts(before, after *mesh.Proxy, scopeOf f
 		}
 		if wouldReceive(before, scopeOf(before), callout) && !wouldReceive(after, scopeOf(after), callout) && c.Head.Uses(after, callout) {
 			c.gaps.Block("callout-host-hidden", callout.Source,
-				"The change can hide %s from the proxies that call it. Without its cluster, %s. To check this, add its Service or ServiceEntry "+
-					"with -f, or use --on with a cluster snapshot.", callout.Host, effect.Wording(callout.Consequence()))
+				effect.Problem("the change can hide %s from the proxies that call it.", callout.Host).
+					Explain("Without its cluster, %s.", effect.Wording(callout.Consequence())).
+					Next("To check this, add its Service or ServiceEntry with -f, or use --on with a cluster snapshot."))
 		}
 	}
 }

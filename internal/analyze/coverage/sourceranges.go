@@ -27,23 +27,24 @@ func (c *Comparison) checkSourceRanges() {
 		}
 		c.checkBalancerAnnotations(before, after)
 		was, is := before.Spec.LoadBalancerSourceRanges, after.Spec.LoadBalancerSourceRanges
-		text := "loadBalancerSourceRanges changes from " + describeRanges(was) + " to " + describeRanges(is) + ". "
+		message := effect.Problem("loadBalancerSourceRanges changes from %s to %s", describeRanges(was), describeRanges(is))
 		switch narrowed := !coversRanges(is, was); {
 		case narrowed:
-			text += "The load balancer drops connections from other addresses. Check that the ranges include every client."
+			message = message.Explain("The load balancer drops connections from other addresses.").
+				Next("Check that the ranges include every client.")
 			if slices.ContainsFunc(head.In(ref.Cluster).Backends(after), (*dataplane.Pod).IsGateway) {
-				gap := effect.Unknown("source-ranges", ref, "%s", effect.Wording(text))
+				gap := effect.Unknown("source-ranges", ref, message)
 				gap.Facts = []string{strings.Join(is, ", ")}
 				c.gaps.Add(gap)
 				continue
 			}
 		case !coversRanges(was, is):
-			text += "More clients can reach the load balancer."
+			message = message.Explain("More clients can reach the load balancer.")
 		default:
 			continue
 		}
 		name := result.InCluster(ref.Namespace+"/"+ref.Name, ref.Cluster)
-		d.Warnings = append(d.Warnings, result.Warning{Source: ref.Source, Text: "Service " + name + ": " + text})
+		d.Warnings = append(d.Warnings, result.Warning{Source: ref.Source, Text: "Service " + name + ": " + message.String()})
 	}
 }
 

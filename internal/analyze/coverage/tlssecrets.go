@@ -20,13 +20,15 @@ func (c *Comparison) checkTLSSecrets() {
 			continue
 		}
 		gap := effect.Unknown("tls-secret-removed", lost.Object,
-			"No manifest provides TLS Secret %s after this change. The certificate came from %s, and "+
-				"TLS handshakes fail once the Secret is missing or expired. Provide the Secret, or check that something else does.",
-			lost.Secret(), describe(lost.Source.Object))
+			effect.Problem("no manifest provides TLS Secret %s after this change.", lost.Secret()).
+				Explain("The certificate came from %s, and TLS handshakes fail once the Secret is missing or expired.",
+					describe(lost.Source.Object)).
+				Next("Provide the Secret, or check that something else does."))
 		if lost.Host != "" {
 			gap = effect.Unknown("certificate-host-removed", lost.Object,
-				"%s no longer covers %s, so clients that verify the certificate will reject it. "+
-					"Add the host to spec.dnsNames, or remove its routes.", describe(lost.Source.Object), lost.Host)
+				effect.Problem("%s no longer covers %s, so clients that verify the certificate will reject it.",
+					describe(lost.Source.Object), lost.Host).
+					Next("Add the host to spec.dnsNames, or remove its routes."))
 		}
 		gap.Field = lost.Field
 		c.gaps.Add(effect.Bind(gap))

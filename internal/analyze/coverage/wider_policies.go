@@ -15,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
@@ -31,7 +32,8 @@ func (c *Comparison) relaxWiderPolicies() {
 		isCandidate := gap.Object.Kind == "AuthorizationPolicy" && slices.Contains(unknownPodCodes, gap.Code)
 		if isCandidate && c.onlyAllowsMore(keyOf(gap.Object)) {
 			gap.Blocks = result.BlocksAccess
-			gap.Text = "The edit can only allow more requests, but the input does not show which. " + unseen.SupplyWorkloads
+			*gap = effect.Problem("the edit can only allow more requests, but the input does not show which.").
+				Next(unseen.SupplyWorkloads).Describe(*gap)
 		}
 	}
 }

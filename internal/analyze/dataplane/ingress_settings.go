@@ -22,7 +22,7 @@ func (rule *IngressRule) isLiteral() bool {
 // PathProblem describes why the controller might not match the rule's path as traces assume, or returns "".
 func (rule *IngressRule) PathProblem() string {
 	if problem := edge.PathProblem(rule.settings(), rule.written, rule.isLiteral()); problem != "" {
-		return "The path " + rule.written + " " + problem
+		return "the path " + rule.written + " " + problem
 	}
 	return ""
 }

@@ -71,8 +71,8 @@ func (n *Network) compareBalancer(old, now *Balancer, gateway *Pod, proxyHeader 
 	}
 	if edit.wasPublic && old.Product != "" && now.Scheme == edge.InternalByDefault {
 		gaps.Block("balancer-default-scheme", now.Object,
-			"The load balancer was internet-facing, but its controller creates an internal one by default. "+
-				"Set the scheme annotation.")
+			effect.Problem("the load balancer was internet-facing, but its controller creates an internal one by default.").
+				Next("Set the scheme annotation."))
 	}
 	if old.Source != now.Source || dropsHeader && now.Source != edge.FromClient {
 		// A private range can contain the nodes and the load balancer, or only clients.
@@ -92,8 +92,10 @@ func (n *Network) compareBalancer(old, now *Balancer, gateway *Pod, proxyHeader 
 
 // UnknownSource is the gap for a change of the source address that a policy might not allow.
 func UnknownSource(edited result.Ref, source edge.Source, policy string) result.Gap {
-	return effect.Unknown("source-address", edited, "External connections now arrive from %s, which AuthorizationPolicy %s might deny. "+
-		"Check the policy's IP ranges.", effect.Wording(source), policy)
+	return effect.Unknown("source-address", edited,
+		effect.Problem("External connections now arrive from %s, which AuthorizationPolicy %s might deny.",
+			effect.Wording(source), policy).
+			Next("Check the policy's IP ranges."))
 }
 
 // AddressPolicy names an AuthorizationPolicy of the pod that has a source range whose address matches, or returns "".

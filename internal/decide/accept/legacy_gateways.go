@@ -39,12 +39,12 @@ func gatewayGaps(d *result.Diff, head *snapshot.Snapshot, paths Paths) []unanaly
 	earlier := &result.Diff{Inputs: d.Inputs, Generated: d.Generated, Head: d.Head}
 	for i := range head.Gateways {
 		if g := &head.Gateways[i]; len(g.Spec.GetSelector()) == 0 {
-			earlier.Gaps = append(earlier.Gaps, effect.Unknown("proxy-missing", g.Ref(), ""))
+			earlier.Gaps = append(earlier.Gaps, effect.Unknown("proxy-missing", g.Ref(), effect.Message{}))
 		}
 	}
 	for i := range d.Inputs {
 		if ref := d.Inputs[i].Base; ref.Kind == "Gateway" {
-			earlier.Gaps = append(earlier.Gaps, effect.Unknown("proxy-missing", ref, ""))
+			earlier.Gaps = append(earlier.Gaps, effect.Unknown("proxy-missing", ref, effect.Message{}))
 		}
 	}
 	return unanalyzedOf(earlier, paths)[:len(earlier.Gaps)] // the gaps come before the inputs

@@ -60,7 +60,7 @@ func idleGaps(d *result.Diff, head *snapshot.Snapshot, seen *traffic.Seen, paths
 		for _, w := range byName[in.Head.Name] {
 			if w.Kind == in.Head.Kind && w.Namespace == in.Head.Namespace && slices.ContainsFunc(in.Fields, isAccount) {
 				gaps = append(gaps, idleGap{client: w})
-				earlier.Gaps = append(earlier.Gaps, effect.Unknown("unchecked-client", w.Ref(), ""))
+				earlier.Gaps = append(earlier.Gaps, effect.Unknown("unchecked-client", w.Ref(), effect.Message{}))
 			}
 		}
 	}
@@ -98,7 +98,8 @@ func idleClientsIn(from []string, workloads []snapshot.Workload) (clients []stri
 
 func idleTrafficGap(r *traffic.Record) result.Gap {
 	file := result.Ref{Kind: "File", Name: r.Source.File, Source: r.Source}
-	return effect.Unknown("traffic-idle-client", file, "%s %s", r.Host, strings.TrimPrefix(r.Namespace+"/"+r.Workloads[0], "/"))
+	return effect.Unknown("traffic-idle-client", file,
+		effect.Problem("%s %s", r.Host, strings.TrimPrefix(r.Namespace+"/"+r.Workloads[0], "/")))
 }
 
 // addEntries covers the results that replace the gap.

@@ -30,14 +30,20 @@ func TestStoredMessagesSurviveRewording(t *testing.T) {
 		gap   result.Gap
 		want  bool
 	}{
-		"same facts":     {subset, effect.Unknown("remote-subset", cart, "reworded %s %s", "v10", effect.Wording("advice")), true},
-		"other subset":   {subset, effect.Unknown("remote-subset", cart, "reworded %s", "v1"), false},
-		"other cause":    {subset, effect.Unknown("remote-tls-mode", cart, "reworded"), false},
-		"no object":      {network, effect.Unknown("mesh-networks", result.Ref{}, "reworded %s", "east"), true},
-		"other network":  {network, effect.Unknown("mesh-networks", result.Ref{}, "reworded %s", "west"), false},
-		"quoted message": {trial, effect.Unknown("mesh-networks", result.Ref{}, "reworded %s", "east"), false},
-		"unread kind":    {policies, result.Gap{Kind: result.Unread, Object: result.Ref{Kind: "NetworkPolicy"}}, true},
-		"other kind":     {policies, result.Gap{Kind: result.Unread, Object: result.Ref{Kind: "Pod"}}, false},
+		"same facts": {subset, effect.Unknown("remote-subset", cart,
+			effect.Problem("reworded %s %s", "v10", effect.Wording("advice"))), true},
+		"other subset": {subset, effect.Unknown("remote-subset", cart,
+			effect.Problem("reworded %s", "v1")), false},
+		"other cause": {subset, effect.Unknown("remote-tls-mode", cart,
+			effect.Problem("reworded")), false},
+		"no object": {network, effect.Unknown("mesh-networks", result.Ref{},
+			effect.Problem("reworded %s", "east")), true},
+		"other network": {network, effect.Unknown("mesh-networks", result.Ref{},
+			effect.Problem("reworded %s", "west")), false},
+		"quoted message": {trial, effect.Unknown("mesh-networks", result.Ref{},
+			effect.Problem("reworded %s", "east")), false},
+		"unread kind": {policies, result.Gap{Kind: result.Unread, Object: result.Ref{Kind: "NetworkPolicy"}}, true},
+		"other kind":  {policies, result.Gap{Kind: result.Unread, Object: result.Ref{Kind: "Pod"}}, false},
 	} {
 		if got := isAccepted(c.entry, c.gap); got != c.want {
 			t.Errorf("%s: accepted is %t", name, got)
@@ -46,7 +52,8 @@ func TestStoredMessagesSurviveRewording(t *testing.T) {
 }
 
 func TestGapWithoutObjectDependsOnTheEdits(t *testing.T) {
-	gap := effect.Unknown("search-limit", result.Ref{}, "%s", "cart:80")
+	gap := effect.Unknown("search-limit", result.Ref{},
+		effect.Problem("%s", "cart:80"))
 	edit := func(kind, digest string, fields ...result.FieldChange) result.Input {
 		return result.Input{Kind: result.InputObject, Head: result.Ref{Kind: kind, Name: "cart"}, Digest: digest, Fields: fields}
 	}

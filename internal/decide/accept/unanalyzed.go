@@ -85,7 +85,7 @@ func unanalyzedOf(d *result.Diff, paths Paths) (list []unanalyzed) {
 		u.digest = cmp.Or(gap.Digest, effect.Digest(gap.Code, gap.Facts, edit))
 		if gap.Code == unseen.RequestsCode && gap.Object.Kind == "Sidecar" {
 			u.replaced = new(u)
-			u.replaced.gap = effect.Unknown("policy-pods-missing", gap.Object, "")
+			u.replaced.gap = effect.Unknown("policy-pods-missing", gap.Object, effect.Message{})
 			u.replaced.digest = effect.Digest(u.replaced.gap.Code, u.replaced.gap.Facts, edit)
 		}
 		list = append(list, u)

@@ -45,21 +45,21 @@ func withoutAssumed(d *result.Diff) *result.Diff {
 }
 
 // assumedObstacle explains why a condition that no real proxy matches might match for the workloads that the input lacks.
-func (c *Condition) assumedObstacle(d *result.Diff) string {
+func (c *Condition) assumedObstacle(d *result.Diff) effect.Message {
 	position := slices.IndexFunc(d.Gaps, func(gap result.Gap) bool { return gap.Code == unseen.PodListenersCode })
 	if position >= 0 && c.limitsGrowth() {
-		return reason.Subject(d.Gaps[position].Object) + d.Gaps[position].Text + " " + unseen.SupplyWorkloads
+		return effect.Problem("%s%s", reason.Subject(d.Gaps[position].Object), d.Gaps[position].Text).Next(unseen.SupplyWorkloads)
 	}
 	if d.Summary.AssumedSidecars == 0 {
-		return ""
+		return effect.Message{}
 	}
 	if match := c.match(d.Proven()); match != "" {
-		return match + ", but the input lacks the workloads that would confirm it. " + unseen.SupplyWorkloads
+		return effect.Problem("%s, but the input lacks the workloads that would confirm it.", match).Next(unseen.SupplyWorkloads)
 	}
 	needsRealProxies := c.subject == proxyMemory || c.subject == totalConfig
 	grows := slices.ContainsFunc(d.Groups, func(g result.DiffGroup) bool { return g.AssumedFor != "" && g.Growth().Delta() > 0 })
 	if needsRealProxies && grows && !effect.HasRealProxies(d) {
-		return "the configuration of each sidecar can grow, but the input has no workloads to count. " + unseen.SupplyWorkloads
+		return effect.Problem("the configuration of each sidecar can grow, but the input has no workloads to count.").Next(unseen.SupplyWorkloads)
 	}
-	return ""
+	return effect.Message{}
 }

@@ -104,9 +104,9 @@ func Describe(g result.Gate) string {
 
 // missingInputs lists what only this kind of condition needs, and the comparison lacks. Other checks do not report it.
 func (c *Condition) missingInputs(d *result.Diff) (missing []result.DiffReason) {
-	add := func(kind result.ReasonKind, text string) {
-		if text != "" {
-			missing = append(missing, result.DiffReason{Kind: kind, Condition: c.text, Text: text})
+	add := func(kind result.ReasonKind, message effect.Message) {
+		if message.Problem != "" {
+			missing = append(missing, result.DiffReason{Kind: kind, Condition: c.text, Text: message.String(), Message: message.GapMessage})
 		}
 	}
 	add(result.ReasonNeedsWorkloads, c.assumedObstacle(d))
@@ -115,12 +115,13 @@ func (c *Condition) missingInputs(d *result.Diff) (missing []result.DiffReason) 
 	switch {
 	case d.Unchanged:
 	case c.subject == findings:
-		add(result.ReasonGap, d.Findings.NotJudged)
+		add(result.ReasonGap, effect.Problem("%s", d.Findings.NotJudged))
 	case c.subject == proxyMemory && d.Summary.Memory.Unknown:
-		add(result.ReasonGap, "a saved report has no memory estimates for some proxies. Save it again with this version of mesh-audit")
+		add(result.ReasonGap, effect.Problem("a saved report has no memory estimates for some proxies").
+			Next("Save it again with this version of mesh-audit"))
 	case c.subject == requests && removesEveryProxy && isFullyRead:
-		add(result.ReasonGap, "the change removes every proxy, so there are no requests to compare. "+
-			"If the manifests moved, pass both the old and the new path with -f")
+		add(result.ReasonGap, effect.Problem("the change removes every proxy, so there are no requests to compare").
+			Next("If the manifests moved, pass both the old and the new path with -f"))
 	}
 	return missing
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,18 +18,30 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/reason"
 )
 
-// messages are formats for the subject of a trial and the reason that it does not pass.
-var messages = map[render.Assumption]string{
-	render.SameInput: "The change affects proxies outside namespace %s (%s), but -n %[1]s omits them from this report. " +
-		"Add -A to include them.",
-	render.WithValues: "With the Helm values in %s, %s. Nothing in the input shows which values are deployed. " +
-		"To see the result for these values, use --values, or add the chart to the \"releases\" list in .mesh-audit.yaml.",
-	render.WithoutOverlays:    withoutPaths,
-	render.WithoutUnconfirmed: withoutPaths,
-	render.WithoutAdopted: "The change adds %s to Flux, Argo CD or the \"releases\" list. If that is new to the cluster, %s. " +
-		"Check that it is already deployed. For Flux and Argo CD, you can then add that path with -f.",
-	render.WithGatewayPods: "A Gateway in %s selects none of the installed gateways. If another repository installs its gateway, %s. " +
-		"Correct the Gateway's selector, or add its gateway with -f.",
+// trialMessage describes the subject of a trial, and why the trial does not pass.
+func trialMessage(assumes render.Assumption, subject, failure string) effect.Message {
+	switch assumes {
+	case render.SameInput:
+		return effect.Problem("the change affects proxies outside namespace %s (%s), but -n %[1]s omits them from this report.",
+			subject, failure).
+			Next("Add -A to include them.")
+	case render.WithValues:
+		return effect.Problem("with the Helm values in %s, %s.", subject, failure).
+			Explain("Nothing in the input shows which values are deployed.").
+			Next(`To see the result for these values, use --values, or add the chart to the "releases" list in .mesh-audit.yaml.`)
+	case render.WithoutAdopted:
+		return effect.Problem(`the change adds %s to Flux, Argo CD or the "releases" list.`, subject).
+			Explain("If that is new to the cluster, %s.", failure).
+			Next("Check that it is already deployed. For Flux and Argo CD, you can then add that path with -f.")
+	case render.WithGatewayPods:
+		return effect.Problem("a Gateway in %s selects none of the installed gateways.", subject).
+			Explain("If another repository installs its gateway, %s.", failure).
+			Next("Correct the Gateway's selector, or add its gateway with -f.")
+	default:
+		return effect.Problem("nothing in the input shows that %s is deployed.", subject).
+			Explain("Without it, %s.", failure).
+			Next("If it is deployed, name it with -f. Otherwise, skip it with --exclude.")
+	}
 }
 
 var gapCodes = map[render.Assumption]result.GapCode{
@@ -42,12 +53,8 @@ var gapCodes = map[render.Assumption]result.GapCode{
 	render.WithGatewayPods:    "with-gateway-pods",
 }
 
-const (
-	withoutPaths = "Nothing in the input shows that %s is deployed. Without it, %s. " +
-		"If it is deployed, name it with -f. Otherwise, skip it with --exclude."
-	passesWithValues = "The change edits a Helm chart that no release refers to, or its values. " +
-		"The check also passes with the chart's values files in the repository. This report shows the result for the default values."
-)
+const passesWithValues = "The change edits a Helm chart that no release refers to, or its values. " +
+	"The check also passes with the chart's values files in the repository. This report shows the result for the default values."
 
 // trials returns the assumptions that could turn a passing comparison into a failure.
 func (o Options) trials(d *result.Diff) []render.Trial {
@@ -134,7 +141,7 @@ func (o Options) gapFor(t render.Trial, problem string) result.Gap {
 	} else if t.OmitsFiles() {
 		subject = strings.Join(t.Files, " or ")
 	}
-	gap := result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll, Text: fmt.Sprintf(messages[t.Assumes], subject, problem)}
+	gap := trialMessage(t.Assumes, subject, problem).Describe(result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll})
 	gap.Code = gapCodes[t.Assumes]
 	gap.Facts = slices.Clone(t.Files)
 	if file != "" {

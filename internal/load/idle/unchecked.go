@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 func uncheckedClient(w *snapshot.Workload, reason string) result.Gap {
@@ -28,7 +29,8 @@ func missingTemplateGaps(base, head *snapshot.Snapshot) (gaps []result.Gap) {
 			continue
 		}
 		gap := uncheckedClient(w, "the snapshot is from an earlier mesh-audit release, "+
-			"which did not save the CronJob's pod template. Take a new snapshot")
+			"which did not save the CronJob's pod template")
+		gap = effect.MessageOf(gap).Next("Take a new snapshot").Describe(gap)
 		if !maps.Equal(old.PodLabels, w.PodLabels) || w.Template != nil && namesUnusedAccount(head, w.Namespace) {
 			gap.Blocks = result.BlocksRequests
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/validation"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // controlPlanes returns a view of each istiod in r, or else in the mesh that r is overlaid on, which may be nil.
@@ -63,11 +64,12 @@ func Validate(r *load.Result, overrides snapshot.Overrides, on *snapshot.Snapsho
 		}
 		for _, problem := range validation.Object(gateway) {
 			if problem.SinceMinor > 0 && isAssumed { // the resource suggests an older version, but a change that adds it has no verdict
-				text := fmt.Sprintf("Istio 1.%d and later reject this resource (%s), so the mesh is assumed to be older. "+
-					"Specify its version with --istio-version.", problem.SinceMinor, problem.String())
+				message := effect.Problem("Istio 1.%d and later reject this resource (%s), so the mesh is assumed to be older.",
+					problem.SinceMinor, problem.String()).Next("Specify its version with --istio-version.")
+				text := message.String()
 				r.Gaps = append(r.Gaps, result.Gap{Kind: result.Assumed, Object: refOf(o), Text: text})
 				r.Rendering.Unanalyzed = append(r.Rendering.Unanalyzed, render.Unanalyzed{
-					Object: refOf(o), Digest: gateway.Namespace + "/" + gateway.Name + text, Reason: text, OnlyNew: true,
+					Object: refOf(o), Digest: gateway.Namespace + "/" + gateway.Name + text, Reason: message, OnlyNew: true,
 				})
 			} else if problem.SinceMinor > 0 && version.AtLeast(1, problem.SinceMinor, 0) {
 				r.Diagnostics = append(r.Diagnostics, result.Diagnostic{

@@ -6,6 +6,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // migrateAmbient fills in the waypoint addresses that formats before 9 did not store, and reports what else they lack.
@@ -26,11 +27,10 @@ func migrateAmbient(s *snapshot.Snapshot) {
 			"Default settings are assumed, and each waypoint that has a Service is assumed to be ready. Take a new snapshot",
 	}
 	if slices.ContainsFunc(s.Pods, func(p snapshot.Pod) bool { return p.Assumed }) {
-		gap = result.Gap{
-			Kind: result.Unmodelled, All: true, Blocks: result.BlocksAll, Code: "snapshot-without-ambient",
-			Text: "this snapshot was created from manifests by an earlier mesh-audit release, so it lacks waypoint, " +
-				"ztunnel and ambient mode pods. Take a new snapshot",
-		}
+		gap = effect.Problem("this snapshot was created from manifests by an earlier mesh-audit release, so it lacks waypoint, " +
+			"ztunnel and ambient mode pods").
+			Next("Take a new snapshot").
+			Describe(result.Gap{Kind: result.Unmodelled, All: true, Blocks: result.BlocksAll, Code: "snapshot-without-ambient"})
 	}
 	s.Gaps = append(s.Gaps, gap)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // Snapshot derives what the given format did not store, and adds a gap for what cannot be derived.
@@ -30,10 +31,9 @@ func Snapshot(s *snapshot.Snapshot, format byte) {
 func missingRoutes(s *snapshot.Snapshot) (gaps []result.Gap) {
 	for i := range s.Unmodelled {
 		if o := &s.Unmodelled[i]; strings.HasSuffix(o.Kind, "networking.k8s.io") && !strings.Contains(o.Kind, "Class.") {
-			gaps = append(gaps, result.Gap{
-				Kind: result.Unmodelled, Blocks: result.BlocksAll, Code: "snapshot-without-spec", Object: o.Ref(),
-				Text: "this snapshot is from an earlier mesh-audit release, which did not save the resource's spec. Take a new snapshot",
-			})
+			gaps = append(gaps, effect.Problem("this snapshot is from an earlier mesh-audit release, which did not save the resource's spec").
+				Next("Take a new snapshot").
+				Describe(result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll, Code: "snapshot-without-spec", Object: o.Ref()}))
 		}
 	}
 	return gaps

@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 const gapAmbiguousNamespace result.GapCode = "ambiguous-namespace"
@@ -59,14 +60,14 @@ func PlaceAsDeployed(mesh *snapshot.Snapshot, revisions ...*load.Result) {
 }
 
 func placementGap(u unit, namespaces []string) result.Gap {
-	const problem = "The input does not specify a namespace for %s"
+	const problem = "the input does not specify a namespace for %s"
 	if len(namespaces) == 1 {
-		return result.Gap{Kind: result.Assumed, Counted: true, Text: fmt.Sprintf(
-			problem+". mesh-audit assumes namespace %s, which has the same resources. To override, %s", u.path, namespaces[0], namespaceAdvice)}
+		return result.Gap{Kind: result.Assumed, Counted: true, Text: textui.Sentence(fmt.Sprintf(
+			problem+". mesh-audit assumes namespace %s, which has the same resources. To override, %s", u.path, namespaces[0], namespaceAdvice))}
 	}
 	return effect.Unknown(gapAmbiguousNamespace, result.Ref{},
-		problem+", and several namespaces have the same resources: %s. To select one, %s",
-		u.path, strings.Join(namespaces, ", "), effect.Wording(namespaceAdvice))
+		effect.Problem(problem+", and several namespaces have the same resources: %s", u.path, strings.Join(namespaces, ", ")).
+			Next("To select one, "+namespaceAdvice))
 }
 
 // moveCustomResources assumes that other tools' resources, whose files are not recorded, are deployed with the rest.

@@ -28,8 +28,10 @@ func (x *index) droppedHostGaps(before *index) (gaps []result.Gap) {
 		for _, host := range slices.Compact(old[keyOf(o.Obj)]) { // a route covers its own hosts
 			if !slices.ContainsFunc(routed, func(other string) bool { return hostname.Overlap(host, other) }) &&
 				!slices.ContainsFunc(served, func(other string) bool { return hostname.Within(host, other) }) {
-				gaps = append(gaps, effect.Unknown("host-removed", refOf(o), "The change stops serving %s. No route in the input has this host, "+
-					"but the chart of release %s might define one.%s", host, x.unrendered[owner].Name, effect.Wording(remedy(&x.unrendered[owner]))))
+				gaps = append(gaps, effect.Unknown("host-removed", refOf(o),
+					effect.Problem("the change stops serving %s.", host).
+						Explain("No route in the input has this host, but the chart of release %s might define one.", x.unrendered[owner].Name).
+						Next("%s", remedy(&x.unrendered[owner]))))
 			}
 		}
 	}

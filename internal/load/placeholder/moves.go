@@ -22,18 +22,19 @@ func Moves(base, head *load.Result) (objects []load.Object, gaps []result.Gap) {
 		return nil, nil
 	}
 	removed := effect.Unmatched(base.Objects, head.Objects, objectKey)
-	claim := func(cause result.Ref, explanation string, mayHave func(load.Object) bool) {
+	claim := func(cause result.Ref, explanation, nextStep effect.Wording, mayHave func(load.Object) bool) {
 		moved := slices.DeleteFunc(slices.Clone(removed), func(o load.Object) bool { return !mayHave(o) })
 		if len(moved) == 0 {
 			return
 		}
 		first := refOf(moved[0])
 		name := first.Kind + " " + path.Join(first.Namespace, first.Name)
-		const problem = "Requests fail without resources that are no longer in the input "
-		gap := effect.Unknown("resources-moved", cause, problem+"(%s). %s", name, effect.Wording(explanation))
+		const problem = "requests fail without resources that are no longer in the input "
+		message := effect.Problem(problem+"(%s)", name)
 		if len(moved) > 1 {
-			gap = effect.Unknown(gap.Code, cause, problem+"(%s and %d more). %s", name, len(moved)-1, effect.Wording(explanation))
+			message = effect.Problem(problem+"(%s and %d more)", name, len(moved)-1)
 		}
+		gap := effect.Unknown("resources-moved", cause, message.Explain("%s", explanation).Next("%s", nextStep))
 		var keys []any
 		for _, o := range moved {
 			ref := refOf(o)
@@ -43,7 +44,8 @@ func Moves(base, head *load.Result) (objects []load.Object, gaps []result.Gap) {
 		gaps = append(gaps, effect.Bind(gap, keys...))
 	}
 	for _, r := range sources {
-		claim(r.Object, "They might have moved to this "+noun(&r)+", which was not rendered."+remedy(&r), func(o load.Object) bool {
+		explanation := effect.Wording("They might have moved to this " + noun(&r) + ", which was not rendered.")
+		claim(r.Object, explanation, remedy(&r), func(o load.Object) bool {
 			ref := refOf(o)
 			inNamespace := r.Namespace == "" || slices.Contains(r.Namespaces(), ref.Namespace) || ref.Kind == "Namespace" && ref.Name == r.Namespace
 			return inNamespace && (r.Chart == "" || namedAfter(ref.Name, &r)) || base.Rendering.Produces(r.Object, ref)
@@ -51,8 +53,8 @@ func Moves(base, head *load.Result) (objects []load.Object, gaps []result.Gap) {
 	}
 	for _, a := range head.Rendering.Adopted {
 		claim(result.Ref{Kind: "File", Name: a.Path, Source: result.Source{File: a.Path}},
-			"The change starts to deploy this path, and nothing shows where it was deployed before. "+
-				"Check that these resources never ran here.",
+			"The change starts to deploy this path, and nothing shows where it was deployed before.",
+			"Check that these resources never ran here.",
 			func(o load.Object) bool { return isFrom(a, base, o) })
 	}
 	return objects, gaps

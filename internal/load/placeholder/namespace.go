@@ -23,8 +23,9 @@ func ForUnreadNamespaces(base, head *snapshot.Snapshot) (*load.Result, []result.
 		if !slices.ContainsFunc(known, func(k reference) bool { return k.service == r.service && k.port == r.port }) {
 			known = append(known, r)
 			gaps = append(gaps, effect.Unknown("unread-namespace", r.from,
-				"The new route destination %s/%s cannot be checked, because only namespace %s was read.",
-				r.service.Namespace, r.service.Name, head.Partial))
+				effect.Problem("the new route destination %s/%s cannot be checked, because only namespace %s was read.",
+					r.service.Namespace, r.service.Name, head.Partial).
+					Next("Read the whole cluster, or use --on with a snapshot of it.")))
 		}
 	}
 	x.add(x.backendsFor(x.unknownBackends()))

@@ -19,9 +19,10 @@ func (x *index) operatorGaps(before *index, kept []*backend) (gaps []result.Gap)
 		if used >= 0 && removed >= 0 && !slices.ContainsFunc(x.files.CustomResources, mayCreate) {
 			resource := before.files.CustomResources[removed]
 			gaps = append(gaps, effect.Bind(effect.Unknown("operator-service", x.references[used].from,
-				"The change removes or renames %s %s/%s, whose operator might create Service %s. This resource still refers to that Service. "+
-					"Update the reference, or check that the Service still exists after the change.",
-				resource.Kind, resource.Namespace, resource.Name, b.key.Name)))
+				effect.Problem("the change removes or renames %s %s/%s, whose operator might create Service %s.",
+					resource.Kind, resource.Namespace, resource.Name, b.key.Name).
+					Explain("This resource still refers to that Service.").
+					Next("Update the reference, or check that the Service still exists after the change."))))
 		}
 	}
 	return gaps

@@ -88,8 +88,10 @@ func (x *index) droppedPortGaps(before *index, backends []*backend) (gaps []resu
 			if b.service == nil && omitsPort(r) && slices.ContainsFunc(before.references, sameRoute) &&
 				!slices.ContainsFunc(before.references, omitsPort) {
 				gaps = append(gaps, effect.Unknown("route-port-removed", r.from,
-					"The route no longer specifies a port, so requests can fail if Service %s/%s has several ports. "+
-						"That Service is not in the input. Specify the port in the route, or add the Service with -f.", b.key.Namespace, b.key.Name))
+					effect.Problem("the route no longer specifies a port, so requests can fail if Service %s/%s has several ports.",
+						b.key.Namespace, b.key.Name).
+						Explain("That Service is not in the input.").
+						Next("Specify the port in the route, or add the Service with -f.")))
 			}
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/injection"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
@@ -239,7 +240,7 @@ func (x *meshIndex) reportNewInjection(namespace string, gaps *effect.Gaps) {
 	if ns == nil {
 		return
 	}
-	const problem = "The change turns on sidecar injection in this namespace, whose workloads are not in the input. "
+	problem := effect.Problem("the change turns on sidecar injection in this namespace, whose workloads are not in the input.")
 	outbound := x.control.views[0].Config.GetOutboundTrafficPolicy()
 	isRestricted := outbound.GetMode() == meshconfig.MeshConfig_OutboundTrafficPolicy_REGISTRY_ONLY
 	for key := range x.defined {
@@ -247,9 +248,10 @@ func (x *meshIndex) reportNewInjection(namespace string, gaps *effect.Gaps) {
 		isRestricted = isRestricted || isPolicy && (key.Namespace == namespace || key.Namespace == x.control.root)
 	}
 	if isRestricted {
-		gaps.Block("assumed-injection", ns.Ref(), problem+"The new sidecars would enforce the mesh's policies. "+unseen.SupplyWorkloads)
+		gaps.Block("assumed-injection", ns.Ref(),
+			problem.Explain("The new sidecars would enforce the mesh's policies.").Next(unseen.SupplyWorkloads))
 	} else {
-		gaps.Add(assume(ns.Ref(), nil, problem+"They are assumed to work with sidecars.").gap)
+		gaps.Add(assume(ns.Ref(), nil, textui.Sentence(problem.Explain("They are assumed to work with sidecars.").String())).gap)
 	}
 }
 
@@ -258,6 +260,7 @@ func (x *meshIndex) reportLostInjection(namespace string, gaps *effect.Gaps) {
 	ns := snapshot.Find(x.snap.Namespaces, snapshot.Key{Kind: "Namespace", Name: namespace})
 	if ns != nil && !snapshot.RequestsAmbient(ns.Labels, nil) {
 		gaps.Block("assumed-injection", ns.Ref(),
-			"The change turns off sidecar injection in this namespace, whose workloads are not in the input. "+unseen.SupplyWorkloads)
+			effect.Problem("the change turns off sidecar injection in this namespace, whose workloads are not in the input.").
+				Next(unseen.SupplyWorkloads))
 	}
 }

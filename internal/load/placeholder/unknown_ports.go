@@ -73,8 +73,10 @@ func inferPorts(revisions ...*index) (gaps []result.Gap) {
 			for _, user := range revisions {
 				for _, r := range user.wantedPorts(service) {
 					if addPort(service, *x.unknownPort(written), r); user != revisions[0] && side == 0 {
-						gaps = append(gaps, effect.Unknown("unknown-service-port", r.from, "The change uses port %d of Service %s/%s, "+
-							"whose ports depend on a secret or missing value. Use --on with a cluster snapshot.", r.port, service.Namespace, service.Name))
+						gaps = append(gaps, effect.Unknown("unknown-service-port", r.from,
+							effect.Problem("the change uses port %d of Service %s/%s, whose ports depend on a secret or missing value.",
+								r.port, service.Namespace, service.Name).
+								Next("Use --on with a cluster snapshot.")))
 					}
 				}
 			}

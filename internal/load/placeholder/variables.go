@@ -96,8 +96,8 @@ func (v hostValues) replacedHostGaps(base, head *load.Result) (gaps []result.Gap
 			replaces := func(old string) bool { return v.expand(old) == v.expand(host) && !slices.Contains(after[key], old) }
 			if strings.Contains(host, "var-unset-") && slices.ContainsFunc(before[key], replaces) {
 				gaps = append(gaps, effect.Unknown("variable-in-host", refOf(o),
-					"The change replaces a host with %s, which contains an unset variable. "+
-						"Use --var KEY=VALUE to set it.", host))
+					effect.Problem("the change replaces a host with %s, which contains an unset variable.", host).
+						Next("Use --var KEY=VALUE to set it.")))
 			}
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 type argoHelm struct {
@@ -56,8 +57,8 @@ func (s *step) argoRelease(ctx context.Context, in *installation, from *argoSour
 	if in.Chart != nil && len(in.Chart.Metadata.Unlocked) > 0 { // "helm dependency build" fails (Helm pkg/downloader/manager.go)
 		s.unevaluated = append(s.unevaluated, Unanalyzed{
 			Digest: "outdated lock", OnlyNew: true,
-			Reason: "The lock file of chart " + in.location.String() +
-				` is out of date, so Argo CD cannot render it. Run "helm dependency update".`,
+			Reason: effect.Problem("the lock file of chart %s is out of date, so Argo CD cannot render it.", in.location).
+				Next(`Run "helm dependency update".`),
 		})
 	}
 	return docs

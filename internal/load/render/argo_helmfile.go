@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // Each installation defines its own helmfile plugin. These patterns match the usual ways to pass options to one, as NAME=VALUE.
@@ -44,7 +45,8 @@ func (s *step) argoHelmfile(ctx context.Context, from *argoSource, dir source.Pa
 			unknown = append(unknown, rest)
 		}
 	}
-	s.dependsOn("The options of the helmfile plugin changed, but mesh-audit applies only the environment and selectors.", unknown...)
+	s.dependsOn(effect.Problem("the options of the helmfile plugin changed, but mesh-audit applies only the environment and selectors.").
+		Next(useRender), unknown...)
 	for _, file := range files {
 		s.helmfile(ctx, file, options)
 	}

@@ -54,10 +54,11 @@ func (r *run) compareWithSettings(ctx context.Context, installer *Installer) (is
 			break
 		}
 	}
-	const advice = `the "releases" list in .mesh-audit.yaml. To see the new list, run "kubectl mesh-audit init --dry-run".`
+	const list = `the "releases" list in .mesh-audit.yaml.`
+	const advice = `To see the new list, run "kubectl mesh-audit init --dry-run".`
 	part := Unanalyzed{
 		Object: fileRef(installer.Source.File), Subject: "Helm release " + installer.known.Name, Digest: installer.known.digest(),
-		OnlyNew: true, Reason: "It differs from " + advice,
+		OnlyNew: true, Reason: effect.Problem("it differs from " + list).Next(advice),
 	}
 	part.Object.Source = installer.Source
 	for _, e := range r.entries {
@@ -71,7 +72,7 @@ func (r *run) compareWithSettings(ctx context.Context, installer *Installer) (is
 			continue
 		}
 		part.Owner, part.OnlyNew, part.OnlyExisting = e.release.digest(), false, true // compared while the settings stay the same
-		part.Reason = "The file no longer has the release or the values that were copied to " + advice
+		part.Reason = effect.Problem("the file no longer has the release or the values that were copied to " + list).Next(advice)
 		if isAlike { // any values with that result will do
 			r.out.Summary.Unanalyzed = append(r.out.Summary.Unanalyzed, Unanalyzed{Owner: part.Owner, Digest: part.Digest})
 			part.Digest = "the same resources"
@@ -79,7 +80,8 @@ func (r *run) compareWithSettings(ctx context.Context, installer *Installer) (is
 		r.recordLegacyFlags(ctx, e, installer.computed, part.Object)
 	}
 	if !isDeclared {
-		part.Reason, part.warning = "", part.Subject+" was added or changed, but its values are not checked, because it is not in "+advice
+		part.Reason = effect.Message{}
+		part.warning = part.Subject + " was added or changed, but its values are not checked, because it is not in " + list + " " + advice
 		part.Digest += " unlisted"
 	}
 	r.out.Summary.Unanalyzed = append(r.out.Summary.Unanalyzed, part)

@@ -49,9 +49,9 @@ func CompareDefinitions(base, head *Summary) (gaps []result.Gap) {
 		} else if i := slices.IndexFunc(after, func(d Definition) bool { return isHiddenChange(d, used, before) }); i >= 0 {
 			ref.Source = after[i].Source
 			gaps = append(gaps, effect.Bind(effect.Unknown("definition-overridden", ref,
-				"This resource was added or changed, but it was not analyzed, because a resource "+
-					"with the same name at %s overrides it. Rename one of the resources, or skip the unused copy with --exclude.",
-				effect.Wording(used.Source.String())), after[i].Digest))
+				effect.Problem("this resource was added or changed, but it was not analyzed, because a resource with the same name at %s "+
+					"overrides it.", effect.Wording(used.Source.String())).
+					Next("Rename one of the resources, or skip the unused copy with --exclude.")), after[i].Digest))
 		}
 	}
 	if len(hiddenRemovals) > 0 {
@@ -81,15 +81,15 @@ func isHiddenChange(d, used Definition, before []Definition) bool {
 }
 
 func hiddenRemovalGap(resources []result.Ref) result.Gap {
-	text := "The change removes one definition of this resource, but the input contains another definition, " +
-		"so the removal was not analyzed. Select one environment with -f or -k, or skip copies that are not deployed with --exclude."
-	var total, names []any
+	message := effect.Problem("the change removes one definition of this resource, but the input contains another definition, " +
+		"so the removal was not analyzed.").
+		Next("Select one environment with -f or -k, or skip copies that are not deployed with --exclude.")
+	var names []any
 	if len(resources) > 1 {
-		text += " In total, %d resources have this problem."
-		total = append(total, len(resources))
+		message = message.Explain("In total, %d resources have this problem.", len(resources))
 	}
 	for _, r := range resources {
 		names = append(names, r.Kind, r.Namespace, r.Name)
 	}
-	return effect.Bind(effect.Unknown("definition-removed", resources[0], text, total...), names...)
+	return effect.Bind(effect.Unknown("definition-removed", resources[0], message), names...)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
@@ -36,8 +37,8 @@ func Embedded(doc *source.Document) []Unanalyzed {
 	}
 	search := embeddedSearch{
 		object: fileRef(doc.Source.File),
-		reason: "The resource is embedded in another document in this file, " +
-			"so it exists only after another tool processes the file. " + renderOrExclude,
+		reason: effect.Problem("the resource is embedded in another document in this file, " +
+			"so it exists only after another tool processes the file.").Next(renderOrExclude),
 	}
 	if search.object.Source = doc.Source; doc.Kind != "" {
 		search.object = doc.Ref()
@@ -51,20 +52,21 @@ func Embedded(doc *source.Document) []Unanalyzed {
 func embeddedInValues(r *release.Release) ([]Unanalyzed, []source.Document) {
 	search := embeddedSearch{
 		object: r.Object, namespace: r.Namespace, inValues: true, isPartial: r.Partial,
-		reason: "The resource is defined in the values of Helm release " + r.Name + ", whose chart was not rendered. " +
-			"To render the chart, use --chart-dir or --allow-network.",
+		reason: effect.Problem("the resource is defined in the values of Helm release %s, whose chart was not rendered.", r.Name).
+			Next("To render the chart, use --chart-dir or --allow-network."),
 	}
 	search.children(r.Values)
 	return search.found, search.gateways
 }
 
 type embeddedSearch struct {
-	object            result.Ref
-	namespace, reason string
-	inValues          bool
-	isPartial         bool // see release.Release.Partial
-	found             []Unanalyzed
-	gateways          []source.Document
+	object    result.Ref
+	namespace string
+	reason    effect.Message
+	inValues  bool
+	isPartial bool // see release.Release.Partial
+	found     []Unanalyzed
+	gateways  []source.Document
 }
 
 func (e *embeddedSearch) children(value any) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 var (
@@ -30,10 +31,10 @@ func isTemplateName(name string) bool {
 	return slices.Contains(templateExtensions, extension) && !slices.Contains(proseExtensions, path.Ext(strings.TrimSuffix(name, extension)))
 }
 
-const generatesTraffic = "The file appears to generate routes or policies, or to supply their values. " + renderOrExclude
+var generatesTraffic = effect.Problem("the file appears to generate routes or policies, or to supply their values.").Next(renderOrExclude)
 
 // recordUnevaluatedFiles records files that feed a program that is not run.
-func (r *run) recordUnevaluatedFiles(files []source.Path, reason string) {
+func (r *run) recordUnevaluatedFiles(files []source.Path, reason effect.Message) {
 	summary := &r.out.Summary
 	for _, file := range files {
 		summary.referenced.add(file.Key(), compared)
@@ -124,7 +125,7 @@ func (r *run) collectAnnotatedYAML(inputs *templateInputs) {
 	if !definesMesh {
 		return
 	}
-	const reason = "It is an input of ytt, whose code is in YAML comments. " + renderOrExclude
+	reason := effect.Problem("it is an input of ytt, whose code is in YAML comments.").Next(renderOrExclude)
 	templates = withMentionedFiles(templates)
 	r.recordUnevaluatedFiles(templates, reason)
 	var used valuePaths

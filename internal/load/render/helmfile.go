@@ -58,7 +58,7 @@ func (r *run) addHelmfile(at, top source.Path) {
 	for dir := at.Dir().Dir(); top.Contains(dir) && dir != dir.Dir(); dir = dir.Dir() {
 		if dir.Base() == "helmfile.d" && slices.ContainsFunc(dir.Join("*").Glob(), func(p source.Path) bool { return isHelmfile(p, false) }) {
 			r.ignored = append(r.ignored, ignoredFile{path: at, marker: helmfileKey, scope: NoticeOnly,
-				reason: "helmfile does not read the subdirectories of helmfile.d. If the file is deployed, pass it with -f."})
+				reason: effect.Problem("helmfile does not read the subdirectories of helmfile.d.").Next("If the file is deployed, pass it with -f.")})
 			return
 		}
 	}
@@ -159,7 +159,7 @@ func (s *step) helmfile(ctx context.Context, file source.Path, options helmfile.
 	for _, p := range selected.Problems { // the version in use evidently accepts those of the base revision
 		s.unanalyzed = append(s.unanalyzed, Unanalyzed{
 			Object: result.Ref{Kind: HelmfileKind, Name: p.Source.File, Source: p.Source}, Digest: p.Text, Owner: HelmfileKind, OnlyNew: true,
-			Reason: "helmfile will reject this file, because " + p.Text + ". Correct the file.",
+			Reason: effect.Problem("helmfile will reject this file, because %s.", p.Text).Next("Correct the file."),
 		})
 	}
 	s.unanalyzed = append(s.unanalyzed, Unanalyzed{Owner: HelmfileKind})
@@ -254,8 +254,9 @@ func (s *step) reportOtherEnvironments(choice helmfileChoice, all map[string]*he
 	for _, name := range choice.alternatives {
 		s.unevaluated = append(s.unevaluated, Unanalyzed{
 			Owner: name, Digest: source.Digest(differences(summarize(choice.selected), summarize(name))),
-			Reason: "The change does not affect all of the helmfile's environments alike, but only " + choice.selected + " was analyzed. " +
-				`Select one with --helmfile-environment, or run "kubectl mesh-audit init" to check them all.`,
+			Reason: effect.Problem("the change does not affect all of the helmfile's environments alike, but only %s was analyzed.",
+				choice.selected).
+				Next(`Select one with --helmfile-environment, or run "kubectl mesh-audit init" to check them all.`),
 		})
 	}
 }

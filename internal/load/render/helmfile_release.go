@@ -15,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helmfile"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // changesMesh matches the hooks whose effect no manifest shows.
@@ -37,7 +38,7 @@ func (s *step) helmfileRelease(ctx context.Context) error {
 	}
 	for _, hook := range r.Hooks {
 		if changesMesh.MatchString(hookCommandLine(hook)) {
-			s.dependsOn("A hook that configures Istio changed, but mesh-audit does not run hooks.", hook)
+			s.dependsOn(effect.Problem("a hook that configures Istio changed, but mesh-audit does not run hooks."), hook)
 		} else {
 			s.warnIfNew("A hook was added or changed. mesh-audit does not run hooks, so check that it does not affect traffic.", hook)
 		}
@@ -48,7 +49,9 @@ func (s *step) helmfileRelease(ctx context.Context) error {
 	}
 	if len(r.PostProcessors) > 0 {
 		s.assume("the release was evaluated without its transformers, post-renderer and extra Helm arguments")
-		s.dependsOn("The release's transformers, post-renderer or extra Helm arguments changed, but mesh-audit does not apply them.",
+		s.dependsOn(effect.Problem("the release's transformers, post-renderer or extra Helm arguments changed, "+
+			"but mesh-audit does not apply them.").
+			Next(useRender),
 			r.PostProcessors)
 	}
 	patches, err := helmfilePatches(r)

@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helmfile"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // omission explains why a helmfile did not use a file or some lines. Its fields are the arguments of notRendered.
@@ -202,7 +203,8 @@ func (c *Change) nameHelmfileEdits(gaps []result.Gap, edits []fileEdit) {
 			}
 		}
 		if len(names) > 0 {
-			gaps[at].Text = "The edit of " + strings.Join(names, ", ") + " was not analyzed, because " + needsCommands + ". " + useRender
+			gaps[at] = effect.Problem("the edit of %s was not analyzed, because %s.", strings.Join(names, ", "), needsCommands).
+				Next(useRender).Describe(gaps[at])
 		}
 	}
 }

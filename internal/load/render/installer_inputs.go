@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // installedChart is a chart with the commands that install it.
@@ -56,12 +57,12 @@ func (r *run) recordValues(c consumer, values []value) {
 		occurrences[digest]++
 		part := Unanalyzed{
 			Object: fileRef(v.at.File), Owner: c.owner, Digest: fmt.Sprint(digest, occurrences[digest]), code: unevaluatedCode,
-			Reason: "The change affects an input of " + c.name + " that the analysis does not use. " + useRender,
+			Reason: effect.Problem("the change affects an input of %s that the analysis does not use.", c.name).Next(useRender),
 		}
 		if len(v.Path) > 0 { // deeper keys can be data
-			part.Reason = "The change affects the value " + v.Path[0] + " of " + c.name +
-				", but the analysis does not read it from this file. " +
-				`Set the new value under "releases" in .mesh-audit.yaml, or use --render COMMAND.`
+			part.Reason = effect.Problem("the change affects the value %s of %s, but the analysis does not read it from this file.",
+				v.Path[0], c.name).
+				Next(`Set the new value under "releases" in .mesh-audit.yaml, or use --render COMMAND.`)
 		}
 		if c.variant != "" {
 			part.Scope, part.Subject = affectsOtherEnvironment, c.variant

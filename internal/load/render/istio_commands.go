@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
@@ -39,7 +40,7 @@ func (r *run) collectIstioCommands(covered []Installer) {
 			subject := "Helm release " + command.known.Name
 			removal := Unanalyzed{Object: fileRef(script.String()), Subject: subject, Digest: source.Digest(subject), OnlyExisting: true}
 			if !isAnalyzed {
-				removal.Reason = "It installs a part of Istio. " + renderOrExclude
+				removal.Reason = effect.Problem("it installs a part of Istio.").Next(renderOrExclude)
 			}
 			r.out.Summary.Unanalyzed = append(r.out.Summary.Unanalyzed, removal)
 			if isAnalyzed {

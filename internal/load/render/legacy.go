@@ -106,7 +106,7 @@ func (s *Summary) recordLegacyCommands(first *Installer) {
 		later := &first.repeated[i]
 		part := Unanalyzed{Object: fileRef(later.Source.File), Digest: later.known.digest(), OnlyNew: true}
 		part.Object.Source = later.Source
-		part.Owner, part.Reason = first.known.digest(), "The command changed."
+		part.Owner, part.Reason = first.known.digest(), effect.Problem("The command changed.")
 		s.addLegacy(part)
 	}
 }
@@ -129,7 +129,7 @@ func (r *run) recordLegacyFlags(ctx context.Context, e *entry, flags []helm.Para
 			return err != nil || !r.hasSameResources(ctx, e, e.path, &trial)
 		}
 		if existed && !credentialName.MatchString(p.Name) && (hasEffect(source.Placeholder(p.Name)) || hasEffect("false")) {
-			r.out.Summary.addLegacy(Unanalyzed{Object: script, Owner: owner, Digest: source.Digest(p), Reason: "A flag changed."})
+			r.out.Summary.addLegacy(Unanalyzed{Object: script, Owner: owner, Digest: source.Digest(p), Reason: effect.Problem("A flag changed.")})
 		}
 	}
 }

@@ -151,9 +151,9 @@ func (s *step) reportVersions(in *installation) {
 				fmt.Errorf("%w. The local copy %s was used instead", err, chart.Path), download.IsTemporary(err) && !isPinned)
 			if !isPinned && s.store.IsNew(chart.Reference) {
 				s.gaps = append(s.gaps, effect.Bind(effect.Unknown("local-chart-version", s.object,
-					"The release now uses chart %s %s, which might differ from the local copy %s. "+
-						"Publish the chart first, or supply that exact version with --chart-dir.", chart.Name, chart.Selector(),
-					effect.Wording(chart.Path.String()))))
+					effect.Problem("the release now uses chart %s %s, which might differ from the local copy %s.",
+						chart.Name, chart.Selector(), effect.Wording(chart.Path.String())).
+						Next("Publish the chart first, or supply that exact version with --chart-dir."))))
 			}
 		}
 		if chart.IsExact() || chart.Resolved == "" {
@@ -172,7 +172,7 @@ func (s *step) reportVersions(in *installation) {
 
 func (s *step) downloadAdvice(chart helm.Found) string {
 	if err := s.store.Failure(chart.Reference); err != nil {
-		return fmt.Sprintf("Cannot download the published chart: %v.", err)
+		return fmt.Sprintf("Fix the download of the published chart (%v).", err)
 	}
 	return "Use --allow-network to download the published chart."
 }
@@ -192,9 +192,8 @@ func (s *step) compareCopies(current *renderedChart) {
 			return old.Path.Key() == chart.Path.Key() || old.Name == chart.Name && !old.IsCopy && old.Resolved == chart.Resolved
 		}
 		if chart.IsCopy && slices.ContainsFunc(before, sameFile) && !slices.ContainsFunc(before, unchanged) {
-			s.dependsOn(fmt.Sprintf(
-				"The release now uses chart %s %s from %s, but %s is the chart from before the change. %s",
-				chart.Name, chart.Selector(), chart.Repository, chart.Path, s.downloadAdvice(chart)), chart.Reference)
+			s.dependsOn(effect.Problem("the release now uses chart %s %s from %s, but %s is the chart from before the change.",
+				chart.Name, chart.Selector(), chart.Repository, chart.Path).Next("%s", s.downloadAdvice(chart)), chart.Reference)
 		}
 	}
 }
@@ -222,13 +221,13 @@ func (s *step) omitUnavailable(r release.Release, chart helm.Reference, inBase b
 		s.setTopic(effect.NotDownloadedTopic)
 	}
 	if failed && !r.MayBeIstio() { // Istio's charts are translated from their values
-		reason := "The download of its chart failed."
+		reason := effect.Problem("the download of its chart failed.")
 		if s.Base == nil {
-			reason = "The chart that it used before the change could not be downloaded."
+			reason = effect.Problem("the chart that it used before the change could not be downloaded.")
 		}
 		s.unanalyzed = append(s.unanalyzed, Unanalyzed{
 			Object: r.Object, Subject: "Release " + r.Name, Digest: r.Digest, Namespace: cmp.Or(r.Namespace, s.targetNamespace),
-			Reason: reason,
+			Reason: reason.Next("Fix the download of the chart, or supply it with --chart-dir."),
 		})
 	}
 }

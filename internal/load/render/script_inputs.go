@@ -9,6 +9,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 var (
@@ -53,7 +54,7 @@ func (r *run) recordAppliedFile(script, file source.Path, command string) {
 	}
 	r.out.Summary.Unanalyzed = append(r.out.Summary.Unanalyzed, Unanalyzed{
 		Object: fileRef(script.String()), Owner: source.Digest(script.From(script.Root()), name), Digest: source.Digest(contents...),
-		Reason: "The change affects the namespace in which this script applies " + name + ". " +
-			"Set metadata.namespace in the manifest, or use --render COMMAND.",
+		Reason: effect.Problem("the change affects the namespace in which this script applies %s.", name).
+			Next("Set metadata.namespace in the manifest, or use --render COMMAND."),
 	})
 }

@@ -82,7 +82,7 @@ func (c *Change) skippedManifests(side *Summary) (parts []Unanalyzed) {
 			}
 			parts = append(parts, Unanalyzed{
 				Object: object, Digest: source.Digest(source.Significant(string(text))),
-				Reason: `The file is in a subdirectory. To include it, specify -R. ` + orExclude,
+				Reason: effect.Problem("the file is in a subdirectory.").Next("To include it, specify -R. " + orExclude),
 			})
 		}
 	}

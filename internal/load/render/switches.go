@@ -59,8 +59,8 @@ func meshResources(docs []source.Document) (n int) {
 	return n
 }
 
-const needsMissingValues = "It renders nothing without the values that are missing from the input. " +
-	"Add the ConfigMap or Secret with those values."
+var needsMissingValues = effect.Problem("it renders nothing without the values that are missing from the input.").
+	Next("Add the ConfigMap or Secret with those values.")
 
 // noteEmptyRelease records what a release might deploy with its missing values, although it renders nothing without them.
 func (s *step) noteEmptyRelease(in *installation, r *release.Release, docs []source.Document) {

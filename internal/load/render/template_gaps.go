@@ -28,17 +28,17 @@ func (e templateEdit) unused(relevance Relevance, in *chartTemplate, versions pa
 	case cause == missingValues: // see addMissingValues
 		earlier := cmp.Or(e.before, in).release
 		gap.Object = earlier.locate(earlier.step.object)
-		change := "The edit of "
+		change := "the edit of "
 		if e.after == nil {
-			change = "The removal of the resources in "
+			change = "the removal of the resources in "
 		}
-		gap.Text = change + out.Name + " was not analyzed, because " + reason + ". " + advice
+		*gap = effect.Problem("%s%s was not analyzed, because %s.", change, out.Name, reason).Next("%s", advice).Describe(*gap)
 	case e.after.isOff():
 		gap.Facts = []string{effect.InputEdited}
 		if e.before == nil || !bytes.Equal(e.before.text, e.after.text) {
 			versions.add(gap.Object, e.after.textVersion()...)
 		} else {
-			gap.Text = "The edit of this template's values was not analyzed, because " + reason + ". " + advice
+			*gap = effect.Problem("the edit of this template's values was not analyzed, because %s.", reason).Next("%s", advice).Describe(*gap)
 		}
 		if cause == noValues {
 			versions.add(gap.Object, source.Digest(source.Significant(string(e.after.text)), e.after.defaults()))

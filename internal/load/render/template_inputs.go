@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // templateInputs describes what the unevaluated templates and programs of mesh resources read.
@@ -160,7 +161,7 @@ func (r *run) collectTemplateInputs(ctx context.Context, t *templateInputs) {
 		for _, name := range slices.Sorted(maps.Keys(byFile)) {
 			summary.Unanalyzed = append(summary.Unanalyzed, Unanalyzed{
 				Object: fileRef(name), Owner: subject, Digest: source.Digest(byFile[name]...), code: unevaluatedCode,
-				Reason: "The change affects " + subject + ", but the analysis does not read it from this file. " + advice,
+				Reason: effect.Problem("the change affects %s, but the analysis does not read it from this file.", subject).Next("%s", advice),
 			})
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/terraform"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 var (
@@ -34,9 +35,10 @@ func (r *run) collectTerraform(ctx context.Context, covered []Installer) {
 		r.out.Summary.referenced.add(paths[name].Key(), compared)
 		switch problem := found.Invalid[name]; {
 		case err != nil:
-			r.recordUnevaluatedFiles([]source.Path{paths[name]}, fmt.Sprintf("Cannot read the Terraform modules: %v. %s", err, useRender))
+			r.recordUnevaluatedFiles([]source.Path{paths[name]}, effect.Problem("cannot read the Terraform modules: %v.", err).Next(useRender))
 		case problem != "" && (terraform.MayDeploy.MatchString(texts[name]) || variableFile.MatchString(name)):
-			r.recordUnevaluatedFiles([]source.Path{paths[name]}, "It is not valid: "+strings.TrimSuffix(problem, ".")+".")
+			r.recordUnevaluatedFiles([]source.Path{paths[name]},
+				effect.Problem("it is not valid: %s.", strings.TrimSuffix(problem, ".")).Next("Correct the file."))
 		}
 	}
 	for i := range found.Resources {
@@ -64,9 +66,9 @@ func (r *run) recordVariableFileFlags() {
 		text, _ := script.Read() // an unreadable file counts as empty
 		for _, match := range variableFileFlag.FindAllStringSubmatch(withoutComments(string(text)), -1) {
 			name := unknownDirectory.ReplaceAllString(match[1], "")
-			part := Unanalyzed{Object: fileRef(script.String()), Subject: "The variable file " + name, Digest: name, OnlyExisting: true}
+			part := Unanalyzed{Object: fileRef(script.String()), Subject: "the variable file " + name, Digest: name, OnlyExisting: true}
 			if slices.ContainsFunc(summary.Unanalyzed, func(p Unanalyzed) bool { return strings.HasSuffix("/"+p.Object.Name, "/"+name) }) {
-				part.Reason = useRender
+				part.Reason = effect.Message{}.Next(useRender)
 			}
 			summary.Unanalyzed = append(summary.Unanalyzed, part)
 		}
@@ -177,8 +179,8 @@ func istioArguments(call *terraform.Resource) []terraform.Input {
 func (r *run) recordCallers(c consumer, from *terraform.Resource) {
 	for i := range from.Callers {
 		r.out.Summary.Unanalyzed = append(r.out.Summary.Unanalyzed, Unanalyzed{
-			Object: fileRef(from.Source.File), Subject: "A module call for " + c.name, Digest: source.Digest(c.name, i), OnlyExisting: true,
-			Reason: useRender,
+			Object: fileRef(from.Source.File), Subject: "a module call for " + c.name, Digest: source.Digest(c.name, i), OnlyExisting: true,
+			Reason: effect.Message{}.Next(useRender),
 		})
 	}
 }
@@ -235,7 +237,7 @@ func (r *run) removalOf(c consumer, from *terraform.Resource) Unanalyzed {
 	name := path.Base(strings.Trim(from.Chart[0], `"`))
 	part := Unanalyzed{Object: fileRef(from.Source.File), Subject: c.name, Digest: "Terraform installs " + name, OnlyExisting: true}
 	if !slices.ContainsFunc(r.Releases, func(d DeclaredRelease) bool { return path.Base(d.Chart) == name }) {
-		part.Reason = useRender
+		part.Reason = effect.Message{}.Next(useRender)
 	}
 	return part
 }

@@ -79,7 +79,7 @@ func (r *run) checkSync(roots []*entry, steps []*step) {
 		removesOthers = removesOthers || removes && s.noPruning == ""
 		for _, doc := range edited {
 			if reason := s.skipsEdits(&doc, before.texts[doc.ID] != nil); reason != "" {
-				text := "The change to this resource is not applied, because " + reason + "."
+				text := "the change to this resource is not applied, because " + reason + "."
 				changes = append(changes, unappliedChange{step: s, object: doc.Ref(), text: text})
 			} else {
 				hasOthers = true
@@ -91,7 +91,8 @@ func (r *run) checkSync(roots []*entry, steps []*step) {
 		if (hasOthers || removesOthers && change.addsOrEdits) && !change.harmless {
 			gap.Kind, gap.Counted, gap.Blocks = result.Unmodelled, false, result.BlocksRequests
 			gap.Code = "unapplied-change"
-			gap.Text += " The rest of the change is deployed without it, and that state was not analyzed. Make it a separate change."
+			gap = effect.MessageOf(gap).Explain("The rest of the change is deployed without it, and that state was not analyzed.").
+				Next("Make it a separate change.").Describe(gap)
 		}
 		change.step.gaps = append(change.step.gaps, gap)
 	}

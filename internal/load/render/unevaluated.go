@@ -10,14 +10,14 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
-// dependsOn records an input that affects the real deployment but not the rendered result. The text describes a change of it.
-func (s *step) dependsOn(text string, values ...any) {
-	s.unevaluated = append(s.unevaluated, Unanalyzed{Digest: source.Digest(values...), Reason: text})
+// dependsOn records an input that affects the real deployment but not the rendered result. The message describes a change of it.
+func (s *step) dependsOn(message effect.Message, values ...any) {
+	s.unevaluated = append(s.unevaluated, Unanalyzed{Digest: source.Digest(values...), Reason: message})
 }
 
 // dependsOnValues records Helm values that the analysis cannot use. The description is a noun phrase.
 func (s *step) dependsOnValues(description string, content ...any) {
-	s.dependsOn("The effect of the change is unknown, because it involves "+description+". "+useRender, content...)
+	s.dependsOn(effect.Problem("the effect of the change is unknown, because it involves %s.", description).Next(useRender), content...)
 }
 
 // warnIfNew records an input that the analysis omits, but that rarely affects requests.
@@ -39,8 +39,10 @@ func Warnings(base, head *Summary) (out []result.Warning) {
 	return out
 }
 
-const sourceChanged = "The GitOps source repository or revision changed, " +
-	"but mesh-audit does not fetch the new repository or revision. Both the old and the new manifests were read from the local repository."
+var sourceChanged = effect.Problem("the GitOps source repository or revision changed, " +
+	"but mesh-audit does not fetch the new repository or revision.").
+	Explain("Both the old and the new manifests were read from the local repository.").
+	Next("Check out both revisions, and compare them with --base and --head.")
 
 // dependsOnRevision treats the usual names of the default branch as equal.
 func (s *step) dependsOnRevision(url, revision string) {
@@ -61,10 +63,11 @@ func (s *step) recordUnevaluated() {
 		scope = AffectsProxies
 	}
 	s.unanalyzed = append(s.unanalyzed, Unanalyzed{Object: s.object, Owner: id, Digest: s.destination, Scope: scope, OnlyNew: true,
-		Reason: "The cluster that this resource deploys to has changed. Use --destination to compare the resources of one cluster."})
+		Reason: effect.Problem("the cluster that this resource deploys to has changed.").
+			Next("Use --destination to compare the resources of one cluster.")})
 	for _, part := range append(s.unevaluated, Unanalyzed{}) {
 		part.Object, part.Owner, part.Scope = cmp.Or(part.Object, s.object), id+"/"+s.destination+"/"+part.Owner, scope
-		part.Reason = withoutCredentials(part.Reason)
+		part.Reason = part.Reason.Edit(withoutCredentials)
 		s.unanalyzed = append(s.unanalyzed, part)
 	}
 }

@@ -41,8 +41,9 @@ func (e fileEdit) isSignificant() bool { return significantFile(e.before) != sig
 // notRendered describes the edit that gives a file some content.
 // The reason continues a sentence after "because", and the advice is complete sentences.
 func notRendered(name string, relevance Relevance, reason, advice, content string) UnusedFile {
-	gap := effect.Unknown("not-rendered", fileRef(name), "The edit was not analyzed, because %s. %s",
-		effect.Wording(reason), effect.Wording(advice))
+	gap := effect.Unknown("not-rendered", fileRef(name),
+		effect.Problem("the edit was not analyzed, because %s.", effect.Wording(reason)).
+			Next("%s", effect.Wording(advice)))
 	return UnusedFile{name, relevance, effect.Bind(gap, content)}
 }
 

@@ -42,8 +42,9 @@ func (s *step) findValuesFiles() {
 			values.Merged = effect.SignificantValues(values.Merged, false)
 		}
 		if digest := source.Digest(values.Merged); !s.isNewEnvironment(file.String()) {
-			text := "This Helm values file changed, but it was not used: chart " + s.entry.name + " was rendered with its default values. " +
-				declareRelease + " If the file does not contain Helm values, skip it with --exclude."
+			text := effect.Problem("this Helm values file changed, but it was not used: chart %s was rendered with its default values.",
+				s.entry.name).
+				Next(declareRelease + " If the file does not contain Helm values, skip it with --exclude.")
 			s.valuesFiles[file.String()] = digest
 			s.unevaluated = append(s.unevaluated, Unanalyzed{Object: fileRef(file.String()), Digest: digest, Reason: text, awaitsTrials: true})
 		}

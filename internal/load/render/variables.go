@@ -119,8 +119,9 @@ func (v *variables) substitute(doc *source.Document) error {
 func (s *step) dependsOnVariables() {
 	v := &s.substitution
 	for _, name := range v.routing {
-		text := "A route or policy uses the Flux variable " + name + ", and the change edits or replaces the source of its value, " +
-			"which is secret or not in the input. To check the new value, render both revisions with \"flux build\" and compare the output."
+		text := effect.Problem("a route or policy uses the Flux variable %s, and the change edits or replaces the source of its value, "+
+			"which is secret or not in the input.", name).
+			Next(`To check the new value, render both revisions with "flux build" and compare the output.`)
 		s.unevaluated = append(s.unevaluated, Unanalyzed{Owner: name, Digest: v.secrets[name], Reason: text})
 		for i := 0; v.secrets[name] == "" && i < len(v.missing); i++ {
 			s.unevaluated = append(s.unevaluated, Unanalyzed{Owner: name, Digest: v.missing[i], Reason: text, OnlyExisting: true})
@@ -159,15 +160,16 @@ func RenamedVariables(base, head *Summary) (assignments []string, gaps []result.
 	for i := range min(len(removed), len(added)) {
 		assignments = append(assignments, added[i]+"="+source.Placeholder(removed[i]))
 		gaps = append(gaps, effect.Bind(effect.Unknown("variable-renamed", result.Ref{Kind: "Variable", Name: added[i]},
-			"This variable replaces %s, and requests might fail if their values differ. Set both with --var KEY=VALUE.", removed[i])))
+			effect.Problem("this variable replaces %s, and requests might fail if their values differ.", removed[i]).
+				Next("Set both with --var KEY=VALUE."))))
 	}
 	paired := len(assignments)
 	for _, name := range slices.Concat(added[paired:], removed[paired:]) {
 		if value := cmp.Or(head.literalIn(base, name), base.literalIn(head, name)); value != "" {
 			assignments = append(assignments, name+"="+value)
 			gaps = append(gaps, effect.Unknown("variable-or-literal", result.Ref{Kind: "Variable", Name: name},
-				"One revision has this variable where the other "+
-					"has a literal value, and requests might fail if they differ. Set it with --var %s=VALUE.", name))
+				effect.Problem("one revision has this variable where the other has a literal value, and requests might fail if they differ.").
+					Next("Set it with --var %s=VALUE.", name)))
 		}
 	}
 	return assignments, gaps
@@ -248,9 +250,10 @@ func (r *run) checkUndefinedVariables(roots []*entry, steps []*step) {
 	for _, s := range affected {
 		names := strings.Join(slices.Compact(slices.Sorted(slices.Values(s.substitution.undefined))), ", ")
 		if r.Base != nil && !r.Base.hasUndefined {
-			s.gaps = append(s.gaps, effect.Bind(effect.Unknown("undefined-variables", s.object, "The change uses undefined Flux variables: %s. "+
-				"Since kustomize-controller 1.9, that fails the whole Kustomization. "+
-				"Define each variable, give it a default as in ${NAME:=value}, or escape it as $${NAME}.", names)))
+			s.gaps = append(s.gaps, effect.Bind(effect.Unknown("undefined-variables", s.object,
+				effect.Problem("the change uses undefined Flux variables: %s.", names).
+					Explain("Since kustomize-controller 1.9, that fails the whole Kustomization.").
+					Next("Define each variable, give it a default as in ${NAME:=value}, or escape it as $${NAME}."))))
 		} else {
 			s.assume("undefined Flux variables are assumed to be empty, as before kustomize-controller 1.9: %s", names)
 		}

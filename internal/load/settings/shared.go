@@ -40,8 +40,9 @@ func (c *comparison) guardInputs(ctx context.Context, sides *input.Sides, traffi
 		warn("--traffic", name, unchecked)
 		if c.fromBase && c.removesRecords(name) && modified(":(exclude)"+name) {
 			gap := effect.Unknown("traffic-records-removed", c.fileRef(name),
-				"The change removes records from this traffic file, which could hide failures that the rest of the change causes. "+
-					"Update the traffic file in a separate change.")
+				effect.Problem("the change removes records from this traffic file, which could hide failures that the rest of the change "+
+					"causes.").
+					Next("Update the traffic file in a separate change."))
 			records, _ := userfile.Read(name, userfile.Data) // reading the traffic reports the error
 			sides.SettingsGaps = append(sides.SettingsGaps, effect.Bind(gap, strings.ReplaceAll(string(records), "\r", "")))
 		}
@@ -81,8 +82,9 @@ func (c *comparison) droppedPaths(sides *input.Sides) (gaps []result.Gap) {
 			dropped = name != ""
 		}
 		if dropped {
-			gap := effect.Unknown("path-not-included", c.fileRef(c.Head.Name), "The environment no longer includes %s, "+
-				"but that path still exists and was not analyzed. If its manifests are no longer deployed, delete them in the same change.", name)
+			gap := effect.Unknown("path-not-included", c.fileRef(c.Head.Name),
+				effect.Problem("the environment no longer includes %s, but that path still exists and was not analyzed.", name).
+					Next("If its manifests are no longer deployed, delete them in the same change."))
 			gaps = append(gaps, effect.Bind(gap))
 		}
 	}

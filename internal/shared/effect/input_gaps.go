@@ -14,7 +14,8 @@ func FailedDownload(name string, declared result.Source, text string, isTemporar
 	object := result.Ref{Kind: "Download", Name: name, Source: declared}
 	gap := result.Gap{Kind: result.Unmodelled, Code: failedDownloadCode, Object: object, All: true, Counted: true, Text: text}
 	if isTemporary {
-		gap.Blocks, gap.Text = result.BlocksAll, text+" The failure might be temporary, so retry the command."
+		gap.Blocks = result.BlocksAll
+		gap = Problem("%s", text).Explain("The failure might be temporary.").Next("Retry the command.").Describe(gap)
 	}
 	return gap
 }
@@ -71,8 +72,9 @@ func RouteDetail(field string) string {
 // DroppedPaths describes paths of a gateway's host that lose their route to a Service, so that the default backend receives them.
 func DroppedPaths(service result.Ref, host string, paths []string, backend string) result.Gap {
 	gap := Unknown(DroppedPathsCode, service,
-		"requests for %s on %s now reach %s instead of %s. Restore the route, unless the default route's backend serves them.",
-		strings.Join(paths, ", "), host, strings.TrimSuffix(backend, ".svc.cluster.local"), service.Name+"."+service.Namespace)
+		Problem("requests for %s on %s now reach %s instead of %s.",
+			strings.Join(paths, ", "), host, strings.TrimSuffix(backend, ".svc.cluster.local"), service.Name+"."+service.Namespace).
+			Next("Restore the route, unless the default route's backend serves them."))
 	gap.Digest = Digest(host, paths, backend)
 	return gap
 }

@@ -85,6 +85,7 @@ func gaps(list []result.Gap) (reasons []result.DiffReason) {
 		}
 		r := result.DiffReason{
 			Kind: result.ReasonGap, Object: g.Object, Side: g.Side, Text: g.Text, Code: g.Code, Blocks: g.Blocks, Acceptable: true,
+			Message: g.Message,
 		}
 		if g.Kind == result.Unread {
 			r.Kind = result.ReasonUnread
