@@ -77,7 +77,8 @@ func (r *run) collect(roots []*entry, steps []*step) {
 		out.Gaps = append(out.Gaps, slices.DeleteFunc(s.gaps, func(g result.Gap) bool { return !isNew(g) })...)
 		out.Skipped = append(out.Skipped, s.skipped...)
 		for _, note := range s.notes {
-			if note = withoutCredentials(note); isNew(note) {
+			note = withoutCredentials(note)
+			if isNew(note) {
 				summary.Notes = append(summary.Notes, note)
 			}
 		}
