@@ -7,24 +7,25 @@ import (
 
 	"github.com/bmatcuk/doublestar/v4"
 
+	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // excluded applies --exclude and the trial.
 func (r *run) excluded(top, at source.Path) bool {
-	return r.matchesAny(r.Exclude, top, at) || r.Trial.OmitsFiles() && slices.Contains(r.Trial.Files, at.String())
+	return matchesAny(r.Exclude, top, at) || r.Trial.OmitsFiles() && slices.Contains(r.Trial.Files, at.String())
 }
 
 // matchesAny applies patterns of --exclude. A pattern without a slash matches the last element. A pattern with a slash matches
 // the path as displayed, or relative to the named directory or to the repository.
-func (r *run) matchesAny(patterns []string, top, at source.Path) bool {
+func matchesAny(patterns []string, top, at source.Path) bool {
 	for _, pattern := range patterns {
 		candidates := []string{at.String(), at.From(top), at.From(at.Root())}
 		switch pattern = strings.TrimSuffix(pattern, "/"); {
 		case !strings.Contains(pattern, "/"):
 			candidates = []string{at.Base()}
-		case path.IsAbs(pattern) && r.Tree == nil:
+		case path.IsAbs(pattern) && !at.InTree():
 			if abs, err := slashpath.Abs(at.String()); err == nil {
 				candidates = append(candidates, abs)
 			}
@@ -39,13 +40,24 @@ func (r *run) matchesAny(patterns []string, top, at source.Path) bool {
 
 // excludedWithParents also applies the patterns to the directories above a path.
 func (r *run) excludedWithParents(top, at source.Path) bool {
-	return slices.ContainsFunc(withParents(top, at), func(one source.Path) bool { return r.excluded(top, one) })
+	return slices.ContainsFunc(withoutChartTemplates(withParents(top, at)), func(one source.Path) bool { return r.excluded(top, one) })
 }
 
 // withParents returns a path and the directories above it, except those that contain the named directory.
 func withParents(top, at source.Path) (paths []source.Path) {
 	for ; at != at.Root() && at.Root().Contains(at) && !at.Contains(top); at = at.Dir() {
 		paths = append(paths, at)
+	}
+	return paths
+}
+
+// withoutChartTemplates omits the directories in which a chart keeps its templates from the result of withParents.
+// Helm reads them regardless of --exclude, so a pattern must match the template itself.
+func withoutChartTemplates(paths []source.Path) []source.Path {
+	for i, dir := range slices.Backward(paths) {
+		if i > 0 && dir.Base() == "templates" && helm.IsChart(dir.Dir()) {
+			return slices.Delete(paths, 1, i+1)
+		}
 	}
 	return paths
 }

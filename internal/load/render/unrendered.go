@@ -100,12 +100,11 @@ func (c *Change) unrenderedValues(e fileEdit) (found []UnusedFile) {
 
 // excludes reports whether --exclude matches a file or one of its directories.
 func (s *step) excludes(at source.Path) bool {
+	var paths []source.Path
 	for ; at != at.Root() && at != at.Dir(); at = at.Dir() {
-		if s.excluded(s.entry.top, at) {
-			return true
-		}
+		paths = append(paths, at)
 	}
-	return false
+	return slices.ContainsFunc(withoutChartTemplates(paths), func(one source.Path) bool { return s.excluded(s.entry.top, one) })
 }
 
 // sampleValues matches the paths of values for tests and examples.
