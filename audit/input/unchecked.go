@@ -9,7 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 )
 
-// renderUnchecked shows which files the environments that --environment omits read. It downloads nothing.
+// renderUnchecked shows which files the environments that the command omits read. It downloads nothing.
 func (c *comparison) renderUnchecked(ctx context.Context, trees ...fs.FS) (summaries []*render.Summary) {
 	if c.Rendering.UncheckedEnvironments == nil {
 		return nil

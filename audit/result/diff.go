@@ -64,6 +64,8 @@ type Diff struct {
 	OtherEnvironments []*Diff `json:"otherEnvironments,omitempty"`
 	// The environments that have no report, each with the reason.
 	NotChecked []string `json:"notChecked,omitempty"`
+	// The changed files with Istio or Gateway API resources that no environment reads. A file that adds a resource has a gap instead.
+	UncheckedFiles []string `json:"uncheckedFiles,omitempty"`
 	// True if the environment was not analyzed, because the change leaves its files and settings the same.
 	Unchanged bool `json:"unchanged,omitempty"`
 	// The kubeconfig context, if a live cluster was read.

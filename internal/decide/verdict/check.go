@@ -85,6 +85,7 @@ func (r runner) readAndAnalyze(ctx context.Context, e *settings.Environment, c *
 		return nil, err
 	}
 	c.unused = sides.Rendering.Unused
+	c.hasUnused = true
 	o.Accepted = accept.Upgrade(o.Accepted, sides.Rendering.Replacements, o.Paths)
 	if head.Snapshot != nil {
 		o.Accepted = accept.UpgradeClients(o.Accepted, head.Snapshot.Workloads)

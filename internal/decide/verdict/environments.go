@@ -66,6 +66,7 @@ func RunAll(ctx context.Context, p *settings.Plan, o PlanOptions) (*Outcome, err
 	for _, name := range p.Dropped {
 		checks = append(checks, &Check{Sources: settings.Sources{Environment: name}, name: name, state: dropped, err: errDropped})
 	}
+	r.analyzeOneForUnused(ctx, checks)
 	r.reportUnused(checks)
 	outcome, err := combine(checks, p.Skipped)
 	if err != nil || o.Reason == "" {
@@ -89,6 +90,7 @@ func (r runner) checkDefault(ctx context.Context, name string, others []*Check) 
 	lacksVerdict := c.err != nil || c.Report.Result == result.GateIncomplete
 	if !skipUnchanged && lacksVerdict && hasState(unchanged) {
 		if again := r.check(ctx, name, settings.Part{}, true); again.state == alreadyBroken {
+			again.unused = c.unused
 			return again
 		}
 	}
@@ -113,7 +115,7 @@ func (r runner) checkUnlisted(ctx context.Context, listed *Check) (checks []*Che
 		assumesProxies := listed.parts.ShowsMesh && !c.parts.ShowsMesh && !c.injects
 		switch {
 		case c.state == unselected, c.state == checked && (assumesProxies || !effect.HasRealProxies(c.Report)):
-			c = &Check{name: part.Name, state: outsideMesh, err: errOutsideMesh}
+			c = &Check{name: part.Name, state: outsideMesh, err: errOutsideMesh, unused: c.unused, hasUnused: c.hasUnused}
 		case c.state == unread, c.state == invalid:
 			c.state = unread
 			c.err = fmt.Errorf("%w\nTo skip it, add an environment with only \"%s: %s\" to %s", c.err, part.Key, part.Name, settings.FileName)

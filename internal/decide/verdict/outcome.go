@@ -53,6 +53,7 @@ type Check struct {
 
 	parts     settings.Parts
 	unused    []render.UnusedFile
+	hasUnused bool // both sides were read, so unused is known even without a report
 	isOverlay bool
 	injects   bool // the settings name the namespaces with sidecars
 }

@@ -20,8 +20,10 @@ type Comparison struct {
 	InheritsInject bool
 	// HasSiblings reports that the command also checks other environments.
 	HasSiblings bool
-	// UncheckedEnvironments returns the inputs of the environments that --environment omits. It is nil without that flag.
+	// UncheckedEnvironments returns the inputs of the environments that are new, or that --environment omits. It is nil with -f or -k.
 	UncheckedEnvironments func() []Options
+	// Exemptions returns those of all environments. It is nil if the command line selects the input.
+	Exemptions func() []Exemption
 	// KeepsMoves keeps the removed resources that might be deployed from a source that cannot be read, with a blocking gap.
 	KeepsMoves bool
 	// Trial is zero in the first comparison. Loading both sides sets Trials to those that apply to the input.

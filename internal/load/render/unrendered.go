@@ -19,6 +19,8 @@ type UnusedFile struct {
 	Relevance Relevance
 	// Gap has the reason and the next step, from NotRendered on.
 	Gap result.Gap
+
+	outside *outsideEdit // only for Unassigned; see OutsideChanges
 }
 
 // Relevance decides how an unused file is reported, unless another environment analyzes it.
@@ -44,7 +46,7 @@ func notRendered(name string, relevance Relevance, reason, advice, content strin
 	gap := effect.Unknown("not-rendered", fileRef(name),
 		effect.Problem("the edit was not analyzed, because %s.", effect.Wording(reason)).
 			Next("%s", effect.Wording(advice)))
-	return UnusedFile{name, relevance, effect.Bind(gap, content)}
+	return UnusedFile{Name: name, Relevance: relevance, Gap: effect.Bind(gap, content)}
 }
 
 func (e fileEdit) unused(relevance Relevance, reason, advice string) UnusedFile {

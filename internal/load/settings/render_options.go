@@ -41,16 +41,35 @@ func (f File) RenderOptions(environment string) (render.Options, error) {
 	return RenderOptionsOf(&v.Sides.Options.Options), nil
 }
 
-// uncheckedEnvironments returns the inputs of the environments other than the selected one.
+// uncheckedEnvironments returns the inputs of the environments that the comparison omits.
 func (p *Plan) uncheckedEnvironments() (inputs []render.Options) {
 	file := &p.files.Head.File
 	for _, name := range file.WithInput(false) {
 		options, err := file.RenderOptions(name)
-		if err == nil && name != p.request.Environment { // the environment's own check reports the error
+		if err == nil && !slices.Contains(p.Names, name) { // the environment's own check reports the error
 			inputs = append(inputs, options)
 		}
 	}
 	return inputs
+}
+
+// exemptions covers all environments, because a path that is in none of them needs to be excluded only once.
+func (p *Plan) exemptions() (all []render.Exemption) {
+	for _, name := range p.files.Head.Environments() {
+		c, err := p.files.forEnvironment(name)
+		if err != nil { // the environment's own check reports the error
+			continue
+		}
+		exemption := render.Exemption{
+			Directories: slices.Concat([]string{slashpath.Dir(c.Head.Name)}, c.Head.Values("filename"), c.Head.Values("kustomize")),
+			Files:       slices.Concat(c.Check.Values("on"), c.Head.Values("mesh-config")),
+		}
+		if !p.request.Typed["exclude"] {
+			exemption.Patterns = c.Check.Values("exclude")
+		}
+		all = append(all, exemption)
+	}
+	return all
 }
 
 // RenderOptionsOf returns the paths of an input on disk, with the settings that render them.
