@@ -27,7 +27,7 @@ func (r *Result) Templates() (out []result.Diagnostic) {
 			text = "the chart's templates were not rendered: supply the values or dependencies that the chart needs"
 		}
 		out = append(out, result.Diagnostic{
-			Source: p.Source, Object: p.Object, Text: text, Document: source.Significant(p.document), Template: true,
+			Source: p.Source, Object: p.Object, Text: text, Document: source.Significant(p.document), Template: true, Problem: p.problem,
 		})
 	}
 	return out

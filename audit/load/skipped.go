@@ -16,6 +16,7 @@ type Passed struct {
 
 	document string // the text of a template
 	advice   string // how to render it
+	problem  string // see result.Diagnostic.Problem
 }
 
 // Reason identifies why something was skipped.
@@ -41,9 +42,10 @@ var skipReasons = map[render.SkipReason]Reason{
 func (out *parsed) skipInvalidGuess() {
 	out.diagnostics = slices.DeleteFunc(out.diagnostics, func(d result.Diagnostic) bool {
 		if !d.Kept {
+			problem := "the resource is invalid with default or placeholder values (" + d.Text + ")"
 			out.passed = append(out.passed, Passed{
 				Source: d.Source, Why: Template, Object: d.Object, document: d.Document,
-				advice: "the resource is invalid with default or placeholder values (" + d.Text + "). Supply the real values with --values or --var",
+				problem: problem, advice: problem + ". Supply the real values with --values or --var",
 			})
 			out.gaps = append(out.gaps, result.Gap{
 				Kind: result.Unmodelled, Object: d.Object, All: true,

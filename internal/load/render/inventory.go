@@ -28,6 +28,8 @@ func (s *step) recordDeployedSet(summary *Summary) {
 	set := deployedSet{controller: s.controller, isCurrent: !isGuessed && !isPartial && s.suspendedSource == ""}
 	for i := range s.docs {
 		set.resources = append(set.resources, s.docs[i].ID)
+		isUnidentified := s.docs[i].Invalid || s.docs[i].Kind != "" && s.docs[i].Name == ""
+		set.isCurrent = set.isCurrent && !isUnidentified
 	}
 	summary.deployedSets = append(summary.deployedSets, set)
 }
