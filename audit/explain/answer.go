@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/injector"
+	"github.com/mesh-audit/mesh-audit/internal/shared/proxyless"
 )
 
 type gateway = snapshot.Config[*networking.Gateway]
@@ -178,7 +179,7 @@ func (x *explainer) gaps(e *follow.End) []result.Gap {
 	return gaps
 }
 
-// gapsOf are the gaps that may touch one of the proxies, but for what is assumed.
+// gapsOf returns the limitations that may affect one of the proxies. It omits routine assumptions.
 func (x *explainer) gapsOf(proxies ...*mesh.Proxy) (out []result.Gap) {
 	all := append(x.mesh.Snapshot.AllGaps(), injector.ResolveGaps(x.mesh.Gaps, x.mesh)...)
 	for _, p := range proxies {
@@ -189,7 +190,8 @@ func (x *explainer) gapsOf(proxies ...*mesh.Proxy) (out []result.Gap) {
 		if isPolicy, everywhere := snapshot.CNIPolicyKind(gap.Object.Kind); isPolicy {
 			touches = everywhere || slices.ContainsFunc(proxies, func(p *mesh.Proxy) bool { return p.Namespace == gap.Object.Namespace })
 		}
-		if touches && gap.Kind != result.Assumed && !slices.ContainsFunc(out, func(g result.Gap) bool { return g.Text == gap.Text && g.Object == gap.Object }) {
+		isRelevant := gap.Kind != result.Assumed || gap.Code == proxyless.GapCode
+		if touches && isRelevant && !slices.ContainsFunc(out, func(g result.Gap) bool { return g.Text == gap.Text && g.Object == gap.Object }) {
 			out = append(out, gap)
 		}
 	}

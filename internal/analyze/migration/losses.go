@@ -15,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/sidecaronly"
+	"github.com/mesh-audit/mesh-audit/internal/shared/proxyless"
 )
 
 // This file finds the losses that no simulated request shows.
@@ -38,7 +39,7 @@ func (s *survey) checkSidecarUse(w *workload) {
 			w, port), "Remove that request, or skip it when the pod has no sidecar.")
 	}
 	annotations := w.spec().Annotations
-	if strings.Contains(annotations["inject.istio.io/templates"], "grpc-") {
+	if proxyless.Is(w.spec()) {
 		add(w.ref, w.String()+" uses proxyless gRPC, which gets its configuration from the injected agent.", keepSidecars)
 	}
 	if mountsCertificates.MatchString(annotations["sidecar.istio.io/userVolumeMount"]) {
