@@ -42,6 +42,17 @@ func hostsText(hosts [][]*result.CallChange, name func([]*result.CallChange) str
 	return strings.Join(mapped(hosts, name), " and ")
 }
 
+// namedHostsText is like hostsText, but names the first hosts of a long list.
+func namedHostsText(hosts [][]*result.CallChange) string {
+	const most = 4
+	names := mapped(hosts, shortHost)
+	last := len(names) - 1
+	if last == 0 || len(names) > most {
+		return listText(names, most-1)
+	}
+	return strings.Join(names[:last], ", ") + " and " + names[last]
+}
+
 // targetOf returns the host of a request, and its Service if it has one.
 func targetOf(c *result.CallChange) result.AccessTarget {
 	t := result.AccessTarget{Host: hostOfCall(c)}

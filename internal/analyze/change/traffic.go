@@ -39,6 +39,8 @@ func (c *classifier) applyEvidence(v *verdict) []*verdict {
 	case len(v.outsiders) > 0:
 		v.observed = true
 		return []*verdict{v}
+	case v.category == rerouted && v.bypassedGateway != "":
+		return c.divideBypass(v)
 	case !canFail:
 		v.observed = !c.witnesses.Observed(v.request(), v.Clients).Empty()
 		return append(c.replayUnidentified(v), v)
@@ -71,6 +73,24 @@ func (c *classifier) applyEvidence(v *verdict) []*verdict {
 		if v.category == broken && v.Destination.Pattern == traffic.Unregistered {
 			verdicts = append(verdicts, c.knownExceptions(potential)...)
 		}
+	}
+	return verdicts
+}
+
+// divideBypass makes a bypass of an egress gateway a potential failure for the clients that do not send the request.
+// Missing data adds no gap, because the request keeps working.
+func (c *classifier) divideBypass(v *verdict) (verdicts []*verdict) {
+	usage := c.witnesses.Decide(v.request(), v.Clients)
+	if senders := v.Clients.Without(usage.Unused); !senders.Empty() {
+		used := v.with(senders, rerouted)
+		used.observed = !usage.Observed.Empty()
+		verdicts = append(verdicts, used)
+	}
+	if !usage.Unused.Empty() {
+		potential := v.with(usage.Unused, unused)
+		potential.witnesses = usage.Witnesses
+		c.noteEndedCalls(potential)
+		verdicts = append(verdicts, potential)
 	}
 	return verdicts
 }
