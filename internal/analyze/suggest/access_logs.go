@@ -124,9 +124,9 @@ func (a *advisor) explainMissingLogs(namespace, reason string) {
 	switch {
 	case !a.AccessLogs:
 	case namespace == "":
-		a.warnf("--access-logs adds nothing, because %s.", reason)
+		a.remarkf("--access-logs adds nothing, because %s.", reason)
 	default:
-		a.warnf("--access-logs skips namespace %s, because %s.", namespace, reason)
+		a.remarkf("--access-logs skips namespace %s, because %s.", namespace, reason)
 	}
 }
 

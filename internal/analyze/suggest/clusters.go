@@ -24,7 +24,7 @@ func (r *invocation) checkClusters(clusters []*mesh.Cluster) error {
 	}
 	for _, c := range clusters[1:] {
 		if c.Primary {
-			r.warnf("Cluster %s has its own istiod, so these proposals do not affect its proxies. "+
+			r.remarkf("Cluster %s has its own istiod, so these proposals do not affect its proxies. "+
 				"Run suggest again on that cluster, and add the other clusters with --remote.", c.Name)
 		}
 	}

@@ -23,6 +23,7 @@ type drafter struct {
 	drafted  map[snapshot.Key]bool   // new workload Sidecars
 	labeled  map[[3]string][]*client // by namespace, label and value; built on first use
 	imported *importedServices       // see importedBy
+	heldBy   map[*client]KeptReason  // see holdBack
 
 	serviceIndexes xdslist.Recent
 }
@@ -88,6 +89,7 @@ func (b *baseline) exists(meta *snapshot.Meta) bool {
 
 func (dr *drafter) drafts() ([]*draft, error) {
 	dr.drafted = map[snapshot.Key]bool{}
+	dr.heldBy = map[*client]KeptReason{}
 	if dr.Canary != "" {
 		return dr.canary()
 	}
@@ -109,11 +111,13 @@ func (dr *drafter) drafts() ([]*draft, error) {
 		if reason := dr.obstacle(t, unmodeled[t.namespace]); reason != "" {
 			dr.report.hasUnverified = true
 			dr.skip(refText(d.sidecar.Ref()), reason)
+			dr.holdBack(t.clients, KeptSharedSidecar)
 			continue
 		}
 		onlyPrintsHosts := dr.AddOnly && dr.Destination == nil
 		if reason := t.ownerReason(); reason != "" && !onlyPrintsHosts {
 			dr.skip(refText(d.sidecar.Ref()), reason+" Change its hosts through the owner.")
+			dr.holdBack(t.clients, KeptOwned)
 			continue
 		}
 		reason := dr.blindSpot(t.clients)
@@ -123,6 +127,7 @@ func (dr *drafter) drafts() ([]*draft, error) {
 		}
 		if reason != "" {
 			dr.report.hasUnverified = true
+			dr.holdBack(t.clients, KeptMissingInput)
 			changed = dr.keepWildcards(d, reason)
 			workloads = nil
 		}
@@ -151,6 +156,7 @@ func (dr *drafter) withWorkloads(d *draft, changed bool, workloads []*draft, for
 		changed = len(rest) > 0 && dr.writeHosts(d)
 	}
 	if reason := keptReason(); changed && reason != "" {
+		dr.holdBackNeighbors(t, rest)
 		changed = dr.keepWildcards(d, reason)
 	}
 	if !changed {

@@ -2,7 +2,6 @@ package suggest
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -35,12 +34,6 @@ func newInvocation(ctx context.Context, b *baseline, o Options) *invocation {
 func (r *invocation) skip(subject, reason string) {
 	if s := (Skipped{subject, reason}); !slices.Contains(r.report.Skipped, s) {
 		r.report.Skipped = append(r.report.Skipped, s)
-	}
-}
-
-func (r *invocation) warnf(format string, args ...any) {
-	if text := fmt.Sprintf(format, args...); !slices.Contains(r.report.Warnings, text) {
-		r.report.Warnings = append(r.report.Warnings, text)
 	}
 }
 

@@ -123,7 +123,7 @@ func (p *proposer) measure(drafts []*draft, applied *result.Audit) []Proposal {
 		isNeeded := len(d.missing) > 0 || required[d] || p.Canary != ""
 		if !saves(d) && !isNeeded {
 			if was.bytes() == 0 && !d.target.ownsSidecar() && len(p.connectingIdle(d).proxies) == 0 {
-				p.warnf("%s is not proposed, because none of its workloads has a running pod.", refText(d.sidecar.Ref()))
+				p.remarkf("%s is not proposed, because none of its workloads has a running pod.", refText(d.sidecar.Ref()))
 			}
 			continue
 		}
@@ -234,7 +234,9 @@ func (p *proposer) choose(all []Proposal) (chosen []Proposal, warnings []string)
 func (p *proposer) addProposals(available, chosen []Proposal, warnings []string) {
 	r := p.report
 	r.Proposals = append(r.Proposals, chosen...)
-	r.Warnings = append(r.Warnings, warnings...)
+	for _, text := range warnings {
+		r.addWarning(Remark, text)
+	}
 	r.Available = p.total(available)
 	r.Selected = p.total(chosen)
 	if len(chosen) > 0 {

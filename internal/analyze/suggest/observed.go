@@ -159,8 +159,8 @@ func (tr *trafficReview) checkCoverage(c *coverage) error {
 		tr.warnf("Some clients in the traffic data are not in the input: %s. Their traffic was checked only against the Sidecars that "+
 			"probably applied. Clients whose namespace has no proxies in the input were not checked.", examples(unknown))
 	case len(unknown) > 0:
-		tr.warnf("Some clients in the traffic data are not in the input: %s. The Sidecar proposed for their namespace still imports the "+
-			"hosts that they use.", examples(unknown))
+		tr.warnAs(Detail, "Some clients in the traffic data are not in the input: %s. The Sidecar proposed for their namespace "+
+			"still imports the hosts that they use.", examples(unknown))
 	}
 	if len(c.unidentified) > 0 {
 		tr.warnf(
@@ -168,7 +168,7 @@ func (tr *trafficReview) checkCoverage(c *coverage) error {
 			examples(sortedKeys(c.unidentified)))
 	}
 	if len(c.unknownHosts) > 0 {
-		tr.warnf("Some hosts in the traffic data are not in the input: %s. The proposed Sidecars do not remove these hosts, but mesh-audit "+
+		tr.remarkf("Some hosts in the traffic data are not in the input: %s. The proposed Sidecars do not remove these hosts, but mesh-audit "+
 			"cannot check that requests to them keep working.",
 			examples(sortedKeys(c.unknownHosts)))
 	}

@@ -27,7 +27,9 @@ func (a *advisor) readPushes() error {
 	}
 	a.prices = pushPrices{workload, workload.BytesPerSecond()}
 	a.report.PushBytesPerSecond = new(a.prices.bytesPerSecond)
-	a.report.Warnings = append(a.report.Warnings, workload.Warnings()...)
+	for _, text := range workload.Warnings() {
+		a.report.addWarning(Remark, text)
+	}
 	if len(a.report.Proposals) == 0 {
 		return nil
 	}
@@ -100,7 +102,7 @@ func (p *proposer) warnOfNewPods() {
 		if len(targets[namespace]) == 0 {
 			next = "The input has no sidecar workload there: add the manifests of those pods with -f."
 		}
-		p.warnf("New pods in namespace %s cause about %.0f%% of the push traffic, but no Sidecar is proposed for them. %s "+
+		p.remarkf("New pods in namespace %s cause about %.0f%% of the push traffic, but no Sidecar is proposed for them. %s "+
 			"To price your own Sidecar, use scope --pushes with --on.", namespace, 5*math.Round(20*shares[namespace]), next)
 	}
 }

@@ -150,6 +150,7 @@ func (r *invocation) propose(ev *evidence, omitted omissions) error {
 	if r.AddOnly {
 		return nil
 	}
+	sidecars.listKeptImports()
 	if err := sidecars.compareLevels(); err != nil {
 		return err
 	}

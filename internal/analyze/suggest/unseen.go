@@ -39,7 +39,7 @@ func (tr *trafficReview) checkUnseen(seen *coverage, unknownClients []string) er
 	slices.Sort(unseen)
 	tr.report.unseen = slices.DeleteFunc(slices.Compact(unseen), func(name string) bool { return tr.Namespace != "" && name != tr.Namespace })
 	if len(tr.report.unseen) > 0 && !tr.CheckOnly {
-		tr.warnf("The input lacks the workloads of these namespaces, so they get no Sidecar: %s. %s.",
+		tr.remarkf("The input lacks the workloads of these namespaces, so they get no Sidecar: %s. %s.",
 			examples(tr.report.unseen), supplyWorkloads)
 	}
 	return nil

@@ -112,20 +112,21 @@ func (p *proposer) warnOfMissingKinds() {
 		}
 		return "keep every " + protocol + " service"
 	}
+	warningKind := p.unlessForced(Remark)
 	lacks := func(kind traffic.Kind) bool {
 		return slices.ContainsFunc(p.targets, func(t *target) bool { return p.lacksKind(t, kind) }) && len(p.servicesOfKind(kind)) > 0
 	}
 	if lacks(traffic.Kind{}) {
-		p.warnf("The traffic data has less than 7 days of HTTP metrics for some sidecars, so their Sidecars %s. "+
+		p.warnAs(warningKind, "The traffic data has less than 7 days of HTTP metrics for some sidecars, so their Sidecars %s. "+
 			"Check that Prometheus keeps istio_requests_total.", effect("HTTP"))
 	}
 	switch {
 	case !lacks(traffic.Kind{TCP: true}):
 	case p.traffic.MightOmitTCP(p.current.Mesh()):
-		p.warnf("The traffic data shows no TCP connections, so the Sidecars %s. "+
+		p.warnAs(warningKind, "The traffic data shows no TCP connections, so the Sidecars %s. "+
 			"Check that Prometheus keeps istio_tcp_connections_opened_total.", effect("TCP"))
 	default:
-		p.warnf("The traffic data has less than 7 days of TCP metrics for some sidecars, so their Sidecars %s. "+
+		p.warnAs(warningKind, "The traffic data has less than 7 days of TCP metrics for some sidecars, so their Sidecars %s. "+
 			"An access log does not count, because it omits the connections that are still open.", effect("TCP"))
 	}
 }

@@ -57,6 +57,7 @@ func (p *proposer) verify(drafts []*draft, depth verification) (*audit.Computati
 
 func (p *proposer) reject(d *draft, reason string) {
 	d.rejected = true
+	p.holdBack(d.clients, KeptUnsafe)
 	p.skip(refText(d.sidecar.Ref()), reason)
 }
 

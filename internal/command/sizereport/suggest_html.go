@@ -2,6 +2,7 @@ package sizereport
 
 import (
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit"
@@ -18,7 +19,7 @@ func SuggestHTML(w io.Writer, r *suggest.Report, command Commands, input string)
 		return err
 	}
 	page := &htmlreport.Page{Command: "suggest", Subject: meshText(&before.Audit.Mesh), Input: input, Verdict: verdict(r)}
-	page.Alerts = append(alerts(r), riskAlert(r)...)
+	page.Alerts = slices.Concat(alerts(r, false), warningMessages(r, suggest.KeepsImports, suggest.Detail, suggest.Remark), riskAlert(r))
 	titles, meshes := []string{""}, []*audit.Computation{before}
 	if len(r.Proposals) > 0 {
 		titles, meshes = []string{"Before", "After"}, append(meshes, after)
@@ -55,7 +56,7 @@ func SuggestHTML(w io.Writer, r *suggest.Report, command Commands, input string)
 		unused.Add(htmlreport.Text(u.Sidecar.Namespace+"/"+u.Sidecar.Name), htmlreport.Text(strings.Join(u.Hosts, ", ")))
 	}
 	page.Add(blocking, htmlreport.Section{Title: "Missing hosts", Findings: missingFindings(r)}, withAmbientRow(ranking, r.Ambient),
-		levelSection(r), proposals, risks,
+		keptSection(r), levelSection(r), proposals, risks,
 		htmlreport.Section{Title: notesHeading, Findings: noteFindings(r)}, unused.Section(""), skipped.Section(""),
 		visibility(titles, meshes...), htmlreport.SizeChanges(sizeChanges(before.Audit, after.Audit)), next, limitations)
 	page.OmitEmptyColumns()

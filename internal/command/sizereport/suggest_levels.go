@@ -1,7 +1,6 @@
 package sizereport
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -122,7 +121,10 @@ func backtestLines(r *suggest.Report) (lines []string) {
 			text = level + " (proposed) saves " + saving + "."
 		}
 		if b := l.Backtest; b != nil {
-			calls := cmp.Or(callNames(b.CutOff, 1), "no calls")
+			calls := callCount(b.CutOff)
+			if len(b.CutOff) == 1 {
+				calls = callNames(b.CutOff, 1)
+			}
 			text = "Applied a week ago, " + level + " would have cut off " + calls + " (saving: " + saving + ")."
 		}
 		lines = append(lines, text)

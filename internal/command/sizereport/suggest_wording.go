@@ -88,7 +88,8 @@ func missingText(r *suggest.Report) string {
 	return "Existing Sidecars omit " + textui.Count(len(r.Missing), "client-host pair in use.", "client-host pairs in use.")
 }
 
-func alerts(r *suggest.Report) []htmlreport.Message {
+// alerts are what a reader must know before the changes: what was verified, and which hosts the Sidecars might omit.
+func alerts(r *suggest.Report, isBrief bool) []htmlreport.Message {
 	var out []htmlreport.Message
 	switch t := r.Traffic; {
 	case t == nil:
@@ -97,30 +98,59 @@ func alerts(r *suggest.Report) []htmlreport.Message {
 				"but might hide other hosts that are in use.",
 		})
 	case len(r.Proposals)+len(r.Notes) > 0 && !incomplete(r):
-		text := "routes, clusters and endpoints stay the same for "
-		added := slices.DeleteFunc(slices.Clone(r.Missing), func(m suggest.MissingHost) bool { return m.Declared })
-		if unchanged := max(t.Matched-len(added), 0); unchanged < t.Pairs {
-			text += textui.Number(unchanged) + " of "
-		} else if t.Pairs > 1 {
-			text += "all "
-		}
-		text += textui.Count(t.Pairs, "observed client-host pair.", "observed client-host pairs.")
-		if t.WithoutSidecar > 0 {
-			text += " For " + textui.Count(t.WithoutSidecar, "pair", "pairs") +
-				", the client has no sidecar (as in ambient mode), so Sidecar resources do not apply."
-		}
-		if unmatched := t.Pairs - t.Matched - t.WithoutSidecar; unmatched > 0 {
-			text += " For " + textui.Count(unmatched, "pair", "pairs") + ", the client or the host is not in the analyzed mesh."
-		}
-		unread := "Secrets or code"
-		if r.ConfigMapsUnread {
-			unread = "ConfigMaps, " + unread
-		}
-		text += " Hosts that your resources name are kept too, but not unobserved hosts that appear only in " + unread + "."
-		out = append(out, htmlreport.Message{Style: textui.Success, Label: "Verified:", Text: text})
+		out = append(out, htmlreport.Message{Style: textui.Success, Label: "Verified:", Text: verifiedText(r, isBrief)})
 	}
-	for _, text := range r.Warnings {
-		out = append(out, htmlreport.Message{Style: textui.Warning, Label: "Warning:", Text: text})
+	return append(out, warningMessages(r, suggest.MightOmitHost)...)
+}
+
+func verifiedText(r *suggest.Report, isBrief bool) string {
+	t := r.Traffic
+	text := "routes, clusters and endpoints stay the same for "
+	added := slices.DeleteFunc(slices.Clone(r.Missing), func(m suggest.MissingHost) bool { return m.Declared })
+	if unchanged := max(t.Matched-len(added), 0); unchanged < t.Pairs {
+		text += textui.Number(unchanged) + " of "
+	} else if t.Pairs > 1 {
+		text += "all "
+	}
+	text += textui.Count(t.Pairs, "observed client-host pair.", "observed client-host pairs.")
+	unmatched := t.Pairs - t.Matched - t.WithoutSidecar
+	unread := "Secrets or code"
+	if r.ConfigMapsUnread {
+		unread = "ConfigMaps, " + unread
+	}
+	if isBrief {
+		return text + otherPairsText(t.WithoutSidecar, unmatched) + " Hosts found only in " + unread + " are omitted."
+	}
+	if t.WithoutSidecar > 0 {
+		text += " For " + textui.Count(t.WithoutSidecar, "pair", "pairs") +
+			", the client has no sidecar (as in ambient mode), so Sidecar resources do not apply."
+	}
+	if unmatched > 0 {
+		text += " For " + textui.Count(unmatched, "pair", "pairs") + ", the client or the host is not in the analyzed mesh."
+	}
+	return text + " Hosts that your resources name are kept too, but not unobserved hosts that appear only in " + unread + "."
+}
+
+// otherPairsText counts the observed pairs that were not verified.
+func otherPairsText(withoutSidecar, unmatched int) string {
+	var counts []string
+	if withoutSidecar > 0 {
+		counts = append(counts, textui.Count(withoutSidecar, "has no sidecar", "have no sidecar"))
+	}
+	if unmatched > 0 {
+		counts = append(counts, textui.Count(unmatched, "is not in the input", "are not in the input"))
+	}
+	if len(counts) == 0 {
+		return ""
+	}
+	return " " + strings.Join(counts, "; ") + "."
+}
+
+func warningMessages(r *suggest.Report, kinds ...suggest.WarningKind) (out []htmlreport.Message) {
+	for _, kind := range kinds {
+		for _, text := range r.WarningsOf(kind) {
+			out = append(out, htmlreport.Message{Style: textui.Warning, Label: "Warning:", Text: text})
+		}
 	}
 	return out
 }
