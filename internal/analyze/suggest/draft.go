@@ -149,6 +149,11 @@ func (dr *drafter) withWorkloads(d *draft, changed bool, workloads []*draft, for
 		workloads = nil
 		rest = t.clients
 	}
+	for _, w := range workloads {
+		if w.addOnly {
+			dr.holdBackNeighbors(t, w.clients)
+		}
+	}
 	if len(workloads) > 0 {
 		d = dr.newDraft(t, rest, dr.needsOf(t, rest, &t.absent))
 		d.missing.merge(forCanaries)

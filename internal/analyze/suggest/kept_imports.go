@@ -28,6 +28,7 @@ const (
 	KeptExpired       KeptReason = "dataExpired"       // the saved traffic data is too old
 	KeptShortPeriod   KeptReason = "shortPeriod"       // the data lacks a day of the week for it
 	KeptBatch         KeptReason = "batchPods"         // its pods end before they have a week of data
+	KeptIdle          KeptReason = "idle"              // it has no running pod that could supply the missing data
 	KeptProxyless     KeptReason = "proxyless"         // it uses proxyless gRPC, so no Envoy reports its requests
 	KeptForwarder     KeptReason = "forwarder"         // it gets new backends without being redeployed
 	KeptPinned        KeptReason = "pinned"            // its Sidecar has the annotation mesh-audit/keep-imports
@@ -72,11 +73,22 @@ func (ev *evidence) missingEvidence(c *client) KeptReason {
 		return KeptServersOnly
 	case isNamespaceCovered && c.runsOnce():
 		return KeptBatch
-	case status <= traffic.Observed:
+	case isNamespaceCovered && len(c.proxies) == 0 && c.kind != "vm":
+		return KeptIdle
+	}
+	return missingDays(c)
+}
+
+// missingDays is the reason for a client that only needs more data.
+func missingDays(c *client) KeptReason {
+	if c.coverage.Status <= traffic.Observed {
 		return KeptShortPeriod
 	}
 	return KeptNotReported
 }
+
+// needsForce reports whether more traffic data would not help.
+func (r KeptReason) needsForce() bool { return r == KeptBatch || r == KeptIdle }
 
 // holdBack records why no Sidecar narrows the imports of some clients.
 func (dr *drafter) holdBack(clients []*client, reason KeptReason) {
@@ -95,7 +107,7 @@ func (dr *drafter) holdBackNeighbors(t *target, clients []*client) {
 	}
 }
 
-// listKeptImports reports the running workloads whose imports stay, by namespace and reason, largest first.
+// listKeptImports reports the workloads whose imports stay, by namespace and reason, largest first.
 func (p *proposer) listKeptImports() {
 	if p.Canary != "" {
 		return
@@ -105,12 +117,12 @@ func (p *proposer) listKeptImports() {
 		reason    KeptReason
 	}
 	groups := map[key][]*client{}
-	forcesOthers := p.namespacesWithUnobservedServers()
+	awaitsData := p.namespacesAwaitingData()
 	for _, t := range p.targets {
 		for _, c := range t.clients {
 			reason := cmp.Or(p.heldBy[c], p.ownKeptReason(t, c))
-			if reason == KeptBatch && forcesOthers[c.namespace] {
-				reason = batchFallback(c)
+			if reason.needsForce() && awaitsData[c.namespace] {
+				reason = missingDays(c)
 			}
 			if reason != "" {
 				groups[key{c.namespace, reason}] = append(groups[key{c.namespace, reason}], c)
@@ -131,21 +143,13 @@ func (p *proposer) listKeptImports() {
 	})
 }
 
-// namespacesWithUnobservedServers returns the namespaces in which --force would also narrow a long-running workload that lacks data.
-func (p *proposer) namespacesWithUnobservedServers() map[string]bool {
+// namespacesAwaitingData returns the namespaces in which --force would also narrow a workload that only needs more data.
+func (p *proposer) namespacesAwaitingData() map[string]bool {
 	namespaces := map[string]bool{}
 	for _, c := range p.sidecarClients() {
-		if c.lacksEvidence && c.forwarder == "" && !c.runsOnce() {
+		if c.lacksEvidence && c.forwarder == "" && !p.missingEvidence(c).needsForce() {
 			namespaces[c.namespace] = true
 		}
 	}
 	return namespaces
-}
-
-// batchFallback is the reason for batch pods whose namespace first needs more data.
-func batchFallback(c *client) KeptReason {
-	if c.coverage.Status <= traffic.Observed {
-		return KeptShortPeriod
-	}
-	return KeptNotReported
 }

@@ -13,6 +13,7 @@ import (
 // keptTexts returns the reason why some workloads keep their imports, and the remedy.
 func keptTexts(k *suggest.KeptImports) (reason, remedy string) {
 	const readDetails = "see the skipped proposal in --all"
+	force := "add " + shell.Join("-n", k.Namespace, "--force") + " (rare calls can fail)"
 	switch k.Reason {
 	case suggest.KeptNotReported:
 		return "not in the traffic data", "add its metrics; check the PodMonitor"
@@ -25,7 +26,9 @@ func keptTexts(k *suggest.KeptImports) (reason, remedy string) {
 	case suggest.KeptShortPeriod:
 		return "less than a week of data", "collect more with --save-traffic"
 	case suggest.KeptBatch:
-		return "short-lived batch pods", "add " + shell.Join("-n", k.Namespace, "--force") + " (rare calls can fail)"
+		return "short-lived batch pods", force
+	case suggest.KeptIdle:
+		return "idle workloads, no data", force
 	case suggest.KeptProxyless:
 		return "proxyless gRPC", "none needed: no Envoy gets these bytes"
 	case suggest.KeptForwarder:
@@ -55,7 +58,7 @@ func (r *suggestPage) printKeptImports(p *textui.Printer) {
 	if len(kept) == 0 {
 		return
 	}
-	shown := min(len(kept), max(r.rows, tableRows))
+	shown := min(len(kept), max(r.rows, keptRows))
 	rows := [][]string{{"KEEPS IMPORTS", "RECEIVES", "REASON", "REMEDY"}}
 	for i := range shown {
 		reason, remedy := keptTexts(&kept[i])
