@@ -9,7 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
-var printedCommand = regexp.MustCompile(`(?m)^ +kubectl mesh-audit (.*)$`)
+var printedCommand = regexp.MustCompile(`(?m)^ +(?:\d\. [\w ]+: )?kubectl mesh-audit (.*)$`)
 
 // runPrinted runs each command of a report, and returns their names.
 func runPrinted(t *testing.T, report string) string {
