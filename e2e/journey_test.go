@@ -43,11 +43,33 @@ func TestJourney(t *testing.T) {
 	t.Run("cluster", func(t *testing.T) {
 		j := w.startJourney(t, layout{deployer: layouts[0].deployer, track: func(*manifest, string) {}})
 		j.deploy("prod")
-		j.observe(usualMetrics)
 		j.dir = t.TempDir()
+		j.scopeWithoutIstioMetrics()
+		j.observe(usualMetrics)
+		j.findUnusedServices()
 		j.run(commandsIn(pageSection(t, "getting-started.md", "Reduce proxy configuration in a cluster"))...)
 		j.only("billing/", j.run("kubectl get sidecar -n shop default -o jsonpath={.spec}"))
 	})
+}
+
+// findUnusedServices relies on usualMetrics, in which nothing calls books.ledger, and the namespace reports is not scraped.
+func (j *journey) findUnusedServices() {
+	j.only(`No\s+proxy\s+is\s+known\s+to\s+use(?s:.*)might\s+use\s+any`, j.run("kubectl mesh-audit scope --prometheus auto"))
+	report := j.run("kubectl mesh-audit scope --prometheus auto --by resource --all")
+	j.only(`Service ledger/books .*% +yes `, report)
+	j.only(`Service billing/invoices .*% +- `, report)
+}
+
+// scopeWithoutIstioMetrics uses a Prometheus that scrapes only the kubelets.
+func (j *journey) scopeWithoutIstioMetrics() {
+	kubelets := &history{}
+	kubelets.add(`container_memory_working_set_bytes{container="istio-proxy",namespace="shop",pod="web-5d8f7c6b9d-x2x4z"}`, 60<<20, 0, 0)
+	j.network.route(prometheusPod, strings.TrimPrefix(startPrometheus(j.T, kubelets.samples.String()), "http://"))
+	report := j.expect("scope without Istio's metrics", j.shell("kubectl mesh-audit scope --prometheus auto"), 0,
+		"cannot read the traffic", "istio_requests_total", "LARGEST RESOURCES")
+	if strings.Contains(report, "UNUSED") {
+		j.Errorf("services are marked without traffic data:\n%s", report)
+	}
 }
 
 func (j *journey) writeSidecars() {

@@ -77,7 +77,9 @@ func startWorld(t *testing.T) *world {
 	return w
 }
 
-func (w *world) observe(m metrics) { w.network.route("192.0.2.90:9091", w.stores[m]) }
+const prometheusPod = "192.0.2.90:9091"
+
+func (w *world) observe(m metrics) { w.network.route(prometheusPod, w.stores[m]) }
 
 // useContext renames the administrator's context.
 func (w *world) useContext(t *testing.T, name string) {

@@ -20,6 +20,7 @@ type prometheusFlags struct {
 	cmd                          *cobra.Command
 	target, selector, configFile string
 	context                      string // set if the server was reached through a cluster
+	isConnected                  bool   // set if the server responded
 }
 
 func (f *prometheusFlags) add(cmd *cobra.Command, data string) {
@@ -92,6 +93,7 @@ func (f *prometheusFlags) use(g *global, wanted prometheus.Metrics, read func(co
 	client, err := prometheus.Connect(ctx, options, wanted)
 	if err == nil {
 		defer client.Close()
+		f.isConnected = true
 		err = read(ctx, client)
 	}
 	var choice *prometheus.ChoiceError

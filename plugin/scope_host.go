@@ -64,6 +64,12 @@ func (o *scopeOptions) reportNamedHosts(g *global, in *input.Mesh, notFound erro
 	if len(hosts) == 0 || o.host != "" {
 		return notFound
 	}
+	if o.server.target != "" {
+		if err := o.readTraffic(g, true); err != nil {
+			return err
+		}
+		o.warnOfTraffic(g)
+	}
 	in.Snapshot = in.WithAssumedServers()
 	// -n has located the resource, whose receivers can be in any namespace.
 	selected := audit.Selection{Labels: o.selection.Labels}
@@ -71,7 +77,7 @@ func (o *scopeOptions) reportNamedHosts(g *global, in *input.Mesh, notFound erro
 	if hosts[0] == o.selection.asked {
 		question.notFound = notFound
 	}
-	hasProxyFlags := o.xdsType != "" || o.by != "proxy" || o.resources || o.server.target != "" || o.output == "html" || o.output == "name"
+	hasProxyFlags := o.xdsType != "" || o.by != "proxy" || o.resources || o.output == "html" || o.output == "name"
 	if hasProxyFlags || len(hosts) > 1 && (o.output == "json" || o.output == "yaml") {
 		question.misuse = usageError("%s is not a proxy. Use --host with %s", o.selection.asked, strings.Join(hosts, " or "))
 	}

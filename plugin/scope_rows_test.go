@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
 // Twenty equal namespaces cause more than one Service with five ports, but only that Service is something to act on.
@@ -29,6 +31,52 @@ spec: {ports: [{name: a, port: 1}, {name: b, port: 2}, {name: c, port: 3}, {name
 	for _, want := range []string{`WHY\nService team-00/wide .*\n20 other Services `, `\n20 +in team-00, team-01 \+18 `} {
 		if !regexp.MustCompile(want).MatchString(out) {
 			t.Errorf("no match for %q:\n%s%s", want, out, errs)
+		}
+	}
+}
+
+// The proxies have the same configuration, but Envoy needs far more memory with 64 workers than with 2.
+func TestScopeRowShowsTheRangeOfMemory(t *testing.T) {
+	for workers, want := range map[int]string{2: `\n10 .* \d+ MiB +default`, 64: `\n10 .* \d+-\d+ MiB +default`} {
+		mesh := meshtest.Namespaces("shop")
+		for i := range 9 {
+			mesh += meshtest.Workload{Name: fmt.Sprint("shop/app", i)}.String()
+		}
+		mesh += meshtest.Workload{Name: "shop/large", Annotations: fmt.Sprintf("proxy.istio.io/config: 'concurrency: %d'", workers)}.String()
+		if _, out, errs := run(t, "scope", "-f", saveText(t, "mesh.yaml", mesh)); !regexp.MustCompile(want).MatchString(out) {
+			t.Errorf("%d workers: no match for %q:\n%s%s", workers, want, out, errs)
+		}
+	}
+}
+
+// Each of five equal Services causes nearly a fifth of the bytes.
+func TestNarrowScopeKeepsLargeRows(t *testing.T) {
+	t.Setenv("COLUMNS", "80")
+	mesh := meshtest.Namespaces("shop") + meshtest.Workload{Name: "shop/web"}.String()
+	for i := range 5 {
+		var ports []string
+		for port := range 20 {
+			ports = append(ports, fmt.Sprintf("{name: p%d, port: %[1]d}", 1000+100*i+port))
+		}
+		mesh += meshtest.Object("Service", fmt.Sprint("monitoring/node-exporter-", i), "ports: ["+strings.Join(ports, ", ")+"]")
+	}
+	_, out, errs := run(t, "scope", "-f", saveText(t, "mesh.yaml", mesh))
+	if !regexp.MustCompile(`WHY\n(Service monitoring/node-exporter-\d .* 20 ports, .*…\n){5}\n`).MatchString(out) {
+		t.Errorf("want five rows of one line:\n%s%s", out, errs)
+	}
+}
+
+func TestScopeShortensGeneratedNames(t *testing.T) {
+	const generated = "recommendations-predictor-default-00017-private-a1b2c3d4e5f6"
+	file := saveText(t, "mesh.yaml", meshtest.Namespaces("shop")+httpServer("shop/web")+httpServer("shop/"+generated))
+	if _, out, _ := run(t, "scope", "-f", file, "--by", "resource"); !strings.Contains(out, generated) {
+		t.Errorf("piped output must keep the name:\n%s", out)
+	}
+	t.Setenv("COLUMNS", "100")
+	_, out, _ := run(t, "scope", "-f", file, "--by", "resource")
+	for _, want := range []string{`\nService shop/recomm\S+…\S*a1b2c3d4e5f6 .*endpoint`, `\nService shop/web .*endpoint`} {
+		if !regexp.MustCompile(want).MatchString(out) {
+			t.Errorf("no match for %q:\n%s", want, out)
 		}
 	}
 }

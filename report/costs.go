@@ -3,7 +3,6 @@ package report
 import (
 	"cmp"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -14,8 +13,9 @@ import (
 )
 
 const (
-	resourceRows = 5  // in a summary
-	listRows     = 15 // of a table whose rows can take two lines
+	resourceRows    = 5  // in a summary
+	listRows        = 15 // of a table whose rows can take two lines
+	narrowestColumn = 24 // in which text wraps
 )
 
 // printHeadline writes the totals and any warnings about them.
@@ -55,34 +55,15 @@ func printLargeMessages(w *textui.Printer, c *result.Costs) {
 
 // printWrapped writes a table whose last column wraps within its own width, or below the row if too little room is left.
 func printWrapped(w *textui.Printer, rows [][]string, width int) {
-	const narrowest = 24
 	widths := make([]int, len(rows[0]))
 	for column := range len(widths) - 1 {
 		width -= columnWidth(rows, column) + 2
 	}
-	if widths[len(widths)-1] = width; width < narrowest {
+	if widths[len(widths)-1] = width; width < narrowestColumn {
 		w.AnnotatedTable(rows)
 	} else {
 		w.Table(wrapCells(rows, widths...))
 	}
-}
-
-func printResources(w *textui.Printer, title string, list []result.ResourceCost, total int64, width int) {
-	rows := [][]string{{title, "TOTAL", "SHARE", "WHY"}}
-	for i := range list {
-		r := &list[i]
-		rows = append(rows, []string{costtext.RankedName(list, i), bytesText(r.Total), costtext.Share(r.Total, total), r.Why})
-	}
-	if w.Blank(); len(list) > 0 {
-		printWrapped(w, rows, width)
-	}
-}
-
-// largest returns the n largest entries in their original order.
-func largest(list []result.ResourceCost, n int) []result.ResourceCost {
-	bySize := slices.SortedStableFunc(slices.Values(list), func(x, y result.ResourceCost) int { return cmp.Compare(y.Total, x.Total) })
-	omitted := bySize[min(len(list), n):]
-	return slices.DeleteFunc(slices.Clone(list), func(r result.ResourceCost) bool { return slices.Contains(omitted, r) })
 }
 
 func printOutsideMesh(w *textui.Printer, a *result.Audit) {
@@ -92,7 +73,8 @@ func printOutsideMesh(w *textui.Printer, a *result.Audit) {
 }
 
 func printLargest(w *textui.Printer, c *result.Costs, total int64, width int) {
-	printResources(w, "LARGEST RESOURCES", largest(c.Largest, resourceRows), total, width)
+	table := resourceTable{title: "LARGEST RESOURCES", total: total, width: width}
+	table.print(w, largest(c.Largest, resourceRows, total))
 	printTotalsByKind(w, c)
 }
 
@@ -122,8 +104,11 @@ func ScopeByResource(out io.Writer, a *result.Audit, o ScopeOptions) error {
 	w, c := textui.New(out, o.Width, o.Color), cmp.Or(a.Costs, &result.Costs{})
 	printHeadline(w, a, o)
 	shown := min(len(c.Resources), limit(o.All, listRows))
-	printResources(w, "RESOURCE", c.Resources[:shown], a.Mesh.Totals.Bytes, o.tableWidth())
+	table := resourceTableOf("RESOURCE", a, o)
+	table.width = o.tableWidth()
+	table.print(w, c.Resources[:shown])
 	printOmitted(w, len(c.Resources)-shown)
+	printUnusedAdvice(w, a)
 	if w.Text(costtext.ByKind(c)); len(c.UnusedSubsets) > 0 {
 		section := w.Section("Subsets without a route")
 		printFirst(section, c.UnusedSubsets, o.All, resourceRows, func(u result.UnusedSubsets) {

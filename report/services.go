@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/report/costtext"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
@@ -28,6 +29,10 @@ func Fanout(out io.Writer, a *result.Audit, o ScopeOptions) error {
 func services(w *textui.Printer, a *result.Audit, n, width int) {
 	rows, all := [][]string{{"SERVICE", "ADDRESSES", "PROXIES", "BYTES/PROXY", "TOTAL", "TOTAL MEMORY"}}, a.Services
 	shown := all[:min(len(all), n)]
+	otherColumns := 58
+	if costtext.HasUnused(a) {
+		otherColumns += len("  100 of 100")
+	}
 	for _, s := range shown {
 		name := s.Host
 		if s.Headless {
@@ -37,7 +42,7 @@ func services(w *textui.Printer, a *result.Audit, n, width int) {
 			name += " (istiod)"
 		}
 		if width > 0 {
-			room := max(20, width-58)
+			room := max(20, width-otherColumns)
 			if textui.Width(name) > room {
 				name = strings.Replace(name, ".svc.cluster.local", "", 1)
 			}
@@ -60,7 +65,34 @@ func services(w *textui.Printer, a *result.Audit, n, width int) {
 	if width > 0 {
 		optional = []string{"ADDRESSES"}
 	}
-	w.Table(append(rows, remainderRows(a)...), optional...)
+	rows = append(rows, remainderRows(a)...)
+	if costtext.HasUnused(a) {
+		addUnusedColumn(rows, shown, left)
+	}
+	w.Table(rows, optional...)
+	printUnusedAdvice(w, a)
+}
+
+// addUnusedColumn extends a table that has a row for each shown service, and then one for those that are left, if any.
+func addUnusedColumn(rows [][]string, shown, left []result.Service) {
+	cells := []string{"UNUSED"}
+	for i := range shown {
+		cells = append(cells, costtext.UnusedService(shown[i].Unused))
+	}
+	merged := result.ResourceCost{Merged: len(left)}
+	for i := range left {
+		if left[i].Unused {
+			merged.Unused++
+		}
+	}
+	cells = append(cells, costtext.UnusedResources(&merged))
+	for i := range rows {
+		cell := "-"
+		if i < len(cells) {
+			cell = cells[i]
+		}
+		rows[i] = append(rows[i], cell)
+	}
 }
 
 // remainderRows tell of what no single service accounts for, and the sum of all.

@@ -30,6 +30,10 @@ type ResourceCost struct {
 	Namespaces int `json:"namespaces,omitempty"`
 	// ShortWhy is Why without the number of proxies. It is empty if Why needs that number.
 	ShortWhy string `json:"-"`
+	// The number of resources in this entry whose services are all unused.
+	Unused int `json:"unused,omitempty"`
+	// LargestRow is the position in Costs.Largest of the entry that includes this resource, from 1. It is 0 if there is none.
+	LargestRow int `json:"-"`
 }
 
 // NamespaceCost is a namespace's share of the configuration.

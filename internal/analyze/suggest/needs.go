@@ -73,8 +73,8 @@ func (s routeSet) has(vs *mesh.VirtualService) bool {
 // routeGraph connects hosts through the routes and aliases that a scope imports.
 type routeGraph struct {
 	*dependency.Hosts
-	scope    *scope.Scope
-	imported []routeSet // by egress listener
+	scope    *scope.Scope // nil for all routes and services of the revision
+	imported []routeSet   // by egress listener
 }
 
 func (b *baseline) routeGraph(s *scope.Scope) *routeGraph {
@@ -109,7 +109,43 @@ func (b *baseline) importedRoutes(l *scope.EgressListener) routeSet {
 }
 
 func (g *routeGraph) imports(vs *mesh.VirtualService) bool {
-	return slices.ContainsFunc(g.imported, func(routes routeSet) bool { return routes.has(vs) })
+	return g.scope == nil || slices.ContainsFunc(g.imported, func(routes routeSet) bool { return routes.has(vs) })
+}
+
+func (g *routeGraph) hasService(host string) bool {
+	if g.scope == nil {
+		return len(g.View.ServicesByHost(host)) > 0
+	}
+	return g.scope.Service(host) != nil
+}
+
+func (g *routeGraph) serviceHosts() (hosts []string) {
+	if g.scope == nil {
+		for _, svc := range g.View.Services {
+			hosts = append(hosts, svc.Host)
+		}
+		return hosts
+	}
+	for _, svc := range g.scope.Services {
+		hosts = append(hosts, svc.Host)
+	}
+	return hosts
+}
+
+// aliasesOf returns the hosts of the ExternalName Services that lead to a host.
+func (g *routeGraph) aliasesOf(host string) (hosts []string) {
+	if g.scope == nil {
+		for _, svc := range g.View.ServicesByHost(host) {
+			for _, alias := range svc.Aliases {
+				hosts = append(hosts, alias.Host)
+			}
+		}
+	} else if svc := g.scope.Service(host); svc != nil {
+		for _, alias := range svc.Aliases {
+			hosts = append(hosts, alias.Host)
+		}
+	}
+	return hosts
 }
 
 // addEntryPoints adds every host through which a client can reach the destination. Istio's
@@ -130,12 +166,10 @@ func (g *routeGraph) addEntryPoints(n needs, destination string) {
 			n.add(host, evidence)
 			candidates := slices.Concat(g.Wildcards, g.ByName[strings.ToLower(host)])
 			if hostname.IsWildcard(host) {
-				for _, svc := range g.scope.Services {
-					candidates = append(candidates, svc.Host)
-				}
+				candidates = append(candidates, g.serviceHosts()...)
 			}
 			for _, candidate := range candidates {
-				if dependency.Overlap(host, candidate) && g.scope.Service(candidate) != nil {
+				if dependency.Overlap(host, candidate) && g.hasService(candidate) {
 					n.add(candidate, evidence)
 				}
 			}
@@ -162,14 +196,12 @@ func (g *routeGraph) addDependencies(n needs) {
 				add(peer.Host, "headless Service for the pods of "+host)
 			}
 		}
-		if svc := g.scope.Service(host); svc != nil {
-			for _, alias := range svc.Aliases {
-				add(alias.Host, "ExternalName alias of "+host)
-			}
+		for _, alias := range g.aliasesOf(host) {
+			add(alias, "ExternalName alias of "+host)
 		}
 		// A wildcard ServiceEntry serves the ports, or namespaces, that an exact host does not.
 		for _, wildcard := range g.Wildcards {
-			if hostname.Within(host, wildcard) && g.NamespaceOf(host) == "" && g.scope.Service(wildcard) != nil {
+			if hostname.Within(host, wildcard) && g.NamespaceOf(host) == "" && g.hasService(wildcard) {
 				add(wildcard, "matches "+host)
 			}
 		}

@@ -95,20 +95,35 @@ func scopeStats(a *result.Audit) []htmlreport.Stat {
 }
 
 func largestResources(a *result.Audit) htmlreport.Section {
-	table := htmlreport.NewTable("Largest resources", "Resource", "Total", "Share", "Why")
+	table := htmlreport.NewTable("Largest resources", withUnused(a, []string{"Resource", "Total", "Share", "Why"}, 3, "Unused")...)
 	for i := range a.Costs.Largest {
 		r := &a.Costs.Largest[i]
-		table.Add(htmlreport.Text(costtext.RankedName(a.Costs.Largest, i)), htmlreport.Bytes(r.Total),
-			htmlreport.Number(r.Total, costtext.Share(r.Total, a.Mesh.Totals.Bytes)), htmlreport.Text(r.Why))
+		cells := []htmlreport.Cell{
+			htmlreport.Text(costtext.RankedName(a.Costs.Largest, i)), htmlreport.Bytes(r.Total),
+			htmlreport.Number(r.Total, costtext.Share(r.Total, a.Mesh.Totals.Bytes)), htmlreport.Text(r.Why),
+		}
+		table.Add(withUnused(a, cells, 3, htmlreport.Text(costtext.UnusedResources(r)))...)
+	}
+	summary := costtext.ByKind(a.Costs)
+	if costtext.HasUnused(a) {
+		summary += " " + costtext.UnusedAdvice
 	}
 	if !costtext.ScopingHelps(a.Proxies) {
-		return table.Section(costtext.ByKind(a.Costs))
+		return table.Section(summary)
 	}
 	if !costtext.Reducible(a) {
-		return table.Section(costtext.ByKind(a.Costs) + " " + costtext.AmbientAdvice)
+		return table.Section(summary + " " + costtext.AmbientAdvice)
 	}
-	summary := strings.TrimSpace(costtext.OutsideMesh(a.Costs, a.Mesh.Totals.Bytes) + " " + costtext.ByKind(a.Costs))
+	summary = strings.TrimSpace(costtext.OutsideMesh(a.Costs, a.Mesh.Totals.Bytes) + " " + summary)
 	return table.Section(summary + " To reduce this, run: kubectl mesh-audit suggest")
+}
+
+// withUnused inserts the header or a cell of the column Unused, if any service is marked.
+func withUnused[T any](a *result.Audit, row []T, column int, cell T) []T {
+	if !costtext.HasUnused(a) {
+		return row
+	}
+	return slices.Insert(row, column, cell)
 }
 
 func unusedSubsets(c *result.Costs) htmlreport.Section {
@@ -136,22 +151,27 @@ func services(a *result.Audit) htmlreport.Section {
 	type cost struct {
 		namespace string
 		result.Remainder
-		memory int64
+		memory   int64
+		isUnused bool
 	}
 	var costs []cost
 	for _, s := range a.Services {
 		size := result.Remainder{Name: s.Host, Proxies: s.Proxies, Bytes: s.Bytes, Total: s.Total}
-		costs = append(costs, cost{s.Namespace, size, s.MemoryBytes})
+		costs = append(costs, cost{s.Namespace, size, s.MemoryBytes, s.Unused})
 	}
 	for _, r := range a.Remainder {
-		costs = append(costs, cost{notService, r, 0})
+		costs = append(costs, cost{notService, r, 0, false})
 	}
 	slices.SortStableFunc(costs, func(a, b cost) int { return cmp.Compare(b.Total, a.Total) })
-	table := htmlreport.NewTable("Size by service", "Service or shared part", "Namespace", "Proxies", "Per proxy", "Total", "Total memory")
+	columns := []string{"Service or shared part", "Namespace", "Proxies", "Per proxy", "Total", "Total memory"}
+	table := htmlreport.NewTable("Size by service", withUnused(a, columns, 2, "Unused")...)
 	tiles := map[string][]htmlreport.Tile{}
 	for _, c := range costs {
-		table.Add(htmlreport.Text(c.Name), htmlreport.Text(c.namespace), htmlreport.Int(c.Proxies),
-			htmlreport.Bytes(c.Bytes), htmlreport.Bytes(c.Total), memoryCell(c.memory))
+		cells := []htmlreport.Cell{
+			htmlreport.Text(c.Name), htmlreport.Text(c.namespace), htmlreport.Int(c.Proxies),
+			htmlreport.Bytes(c.Bytes), htmlreport.Bytes(c.Total), memoryCell(c.memory),
+		}
+		table.Add(withUnused(a, cells, 2, htmlreport.Text(costtext.UnusedService(c.isUnused)))...)
 		tiles[c.namespace] = append(tiles[c.namespace], htmlreport.Tile{Name: c.Name, Bytes: c.Total})
 	}
 	section := table.Section("Unlike the largest resources above, these sizes exclude inbound configuration.")
@@ -192,7 +212,7 @@ func proxies(a *result.Audit) htmlreport.Section {
 	type key struct{ workload, scope, cluster string }
 	groups, scopes := groupsByID(a), scopesByID(a)
 	largest, count := map[key]*result.Group{}, map[key]int{}
-	memory, measured := map[key]int64{}, map[key]int64{}
+	memory, measured := map[key]costtext.MemoryRange{}, map[key]costtext.MemoryRange{}
 	var keys []key
 	for i := range a.Proxies {
 		g := groups[a.Proxies[i].Group]
@@ -200,9 +220,9 @@ func proxies(a *result.Audit) htmlreport.Section {
 		if count[k]++; count[k] == 1 {
 			keys = append(keys, k)
 		}
-		memory[k] = max(memory[k], a.Proxies[i].Memory.StartBytes)
-		if bytes := a.Proxies[i].Memory.MeasuredBytes; bytes > measured[k] {
-			measured[k] = bytes
+		memory[k] = memory[k].With(a.Proxies[i].Memory.StartBytes)
+		if bytes := a.Proxies[i].Memory.MeasuredBytes; bytes > 0 {
+			measured[k] = measured[k].With(bytes)
 		}
 		if largest[k] == nil || g.Bytes.Total > largest[k].Bytes.Total {
 			largest[k] = g
@@ -222,9 +242,9 @@ func proxies(a *result.Audit) htmlreport.Section {
 		g := largest[k]
 		cells := []htmlreport.Cell{htmlreport.Text(k.workload), htmlreport.Text(k.scope), htmlreport.Int(count[k]),
 			htmlreport.Int(scopes[g.Scope].Services), htmlreport.Int(g.Counts.LDS),
-			htmlreport.Int(g.Counts.CDS), htmlreport.Int(g.Counts.Endpoints), htmlreport.Bytes(g.Bytes.Total), memoryCell(memory[k])}
+			htmlreport.Int(g.Counts.CDS), htmlreport.Int(g.Counts.Endpoints), htmlreport.Bytes(g.Bytes.Total), rangeCell(memory[k])}
 		if len(measured) > 0 {
-			cells = append(cells, memoryCell(measured[k]))
+			cells = append(cells, rangeCell(measured[k]))
 		}
 		if len(a.Mesh.Clusters) > 0 {
 			cells = slices.Insert(cells, 1, htmlreport.Text(k.cluster))
@@ -234,11 +254,10 @@ func proxies(a *result.Audit) htmlreport.Section {
 	return table.Section("For each workload, the table shows the proxy with the largest configuration. " + report.MemoryCaveat(&a.Mesh))
 }
 
-func memoryCell(bytes int64) htmlreport.Cell {
-	if bytes == 0 {
-		return htmlreport.Number(0, "-")
-	}
-	return htmlreport.Number(bytes/1024, textui.Memory(bytes)) // KiB are enough for sorting, and keep a large page small
+func memoryCell(bytes int64) htmlreport.Cell { return rangeCell(costtext.MemoryRange{}.With(bytes)) }
+
+func rangeCell(memory costtext.MemoryRange) htmlreport.Cell {
+	return htmlreport.Number(memory.Highest/1024, memory.String()) // KiB are enough for sorting, and keep a large page small
 }
 
 func groupsByID(a *result.Audit) map[string]*result.Group {

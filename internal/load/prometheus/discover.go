@@ -19,6 +19,19 @@ func (e *ChoiceError) Error() string {
 		"Specify one of these:\n  --prometheus " + strings.Join(e.names, "\n  --prometheus ")
 }
 
+// MissingMetricsError means that discovery reached at least one server, but found none with the wanted metrics.
+type MissingMetricsError struct {
+	wanted   Metrics
+	selector Selector
+	causes   error // one for each candidate
+}
+
+func (e *MissingMetricsError) Error() string {
+	return fmt.Sprintf("found no Service with %s. %s.\n%v", e.wanted.describe(e.selector), e.wanted.advice, e.causes)
+}
+
+func (e *MissingMetricsError) Unwrap() error { return e.causes }
+
 // targets returns the named Service, or the candidates for discovery.
 func (k *cluster) targets(ctx context.Context) ([]*endpoint, error) {
 	if k.Target.service != "" {
@@ -63,8 +76,7 @@ func (k *cluster) discover(ctx context.Context, candidates []*endpoint, wanted M
 		return nil, errors.Join(failed...)
 	}
 	if len(found) == 0 {
-		return nil, fmt.Errorf("found no Service with %s. %s.\n%w",
-			wanted.describe(k.Selector), wanted.advice, errors.Join(append(empty, failed...)...))
+		return nil, &MissingMetricsError{wanted: wanted, selector: k.Selector, causes: errors.Join(append(empty, failed...)...)}
 	}
 	for _, err := range failed {
 		k.Notef("warning: %v", err)

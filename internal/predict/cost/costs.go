@@ -13,6 +13,8 @@ import (
 const (
 	largestRows = 10
 	minMerged   = 6 // fewer similar resources are listed separately
+	// namespacePercent is the share of the total from which a namespace's resources are not merged with those of others.
+	namespacePercent = 5
 )
 
 // Costs closes the ledger. The audit must be complete.
@@ -44,19 +46,36 @@ func (l *Ledger) Costs(a *result.Audit, m *mesh.Mesh) *result.Costs {
 	settle(accounts)
 	accounts = slices.DeleteFunc(accounts, func(owner *account) bool { return owner.total == 0 })
 	slices.SortFunc(accounts, largestFirst)
-	for _, owner := range accounts {
-		out.Resources = append(out.Resources, describe(len(a.Proxies) > 1, owner))
-	}
-	groups := acrossNamespaces(similar(accounts))
+	groups := acrossNamespaces(similar(accounts), a.Mesh.Totals.Bytes)
 	slices.SortStableFunc(groups, func(x, y []*account) int { return cmp.Compare(totalOf(y), totalOf(x)) })
-	for _, group := range groups[:min(len(groups), largestRows)] {
+	rows := map[*account]int{}
+	for i, group := range remaindersLast(groups[:min(len(groups), largestRows)]) {
 		out.Largest = append(out.Largest, describe(len(a.Proxies) > 1, group...))
+		for _, owner := range group {
+			rows[owner] = i + 1
+		}
 	}
-	// The remainder of ordinary resources comes last, because it suggests no action.
-	slices.SortStableFunc(out.Largest, func(x, y result.ResourceCost) int { return min(x.Namespaces, 1) - min(y.Namespaces, 1) })
+	for _, owner := range accounts {
+		resource := describe(len(a.Proxies) > 1, owner)
+		resource.LargestRow = rows[owner]
+		out.Resources = append(out.Resources, resource)
+	}
 	l.addNamespaces(out, a)
 	markOutsideMesh(out, m)
 	return out
+}
+
+// remaindersLast moves the groups that span namespaces to the end, because they suggest no action.
+func remaindersLast(groups [][]*account) [][]*account {
+	var local, remainders [][]*account
+	for _, group := range groups {
+		if slices.ContainsFunc(group, func(a *account) bool { return a.object.Namespace != group[0].object.Namespace }) {
+			remainders = append(remainders, group)
+		} else {
+			local = append(local, group)
+		}
+	}
+	return append(local, remainders...)
 }
 
 // markOutsideMesh considers all pods, not only those of the selected proxies.
@@ -149,7 +168,7 @@ func similar(accounts []*account) (groups [][]*account) {
 
 // acrossNamespaces merges the unremarkable groups of each kind, which would otherwise hide the resources that stand out.
 // The groups are sorted by their largest account.
-func acrossNamespaces(groups [][]*account) (out [][]*account) {
+func acrossNamespaces(groups [][]*account, total int64) (out [][]*account) {
 	byKind, totals := map[string][][]*account{}, map[string]int64{}
 	for _, group := range groups {
 		kind := group[0].object.Kind
@@ -165,9 +184,30 @@ func acrossNamespaces(groups [][]*account) (out [][]*account) {
 			}
 		}
 		if len(ordinary) > largestRows {
-			ordinary = [][]*account{slices.Concat(ordinary...)}
+			ordinary = mergeOrdinary(ordinary, total)
 		}
 		out = append(out, ordinary...)
+	}
+	return out
+}
+
+// mergeOrdinary returns a group for each namespace that causes at least 5% of the total, and one group for all others.
+func mergeOrdinary(groups [][]*account, total int64) (out [][]*account) {
+	accounts := slices.Concat(groups...)
+	byNamespace := map[string][]*account{}
+	for _, a := range accounts {
+		byNamespace[a.object.Namespace] = append(byNamespace[a.object.Namespace], a)
+	}
+	separate := map[string]bool{}
+	for _, namespace := range slices.Sorted(maps.Keys(byNamespace)) {
+		if group := byNamespace[namespace]; 100*totalOf(group) >= namespacePercent*total {
+			separate[namespace] = true
+			out = append(out, group)
+		}
+	}
+	rest := slices.DeleteFunc(accounts, func(a *account) bool { return separate[a.object.Namespace] })
+	if len(rest) > 0 {
+		out = append(out, rest)
 	}
 	return out
 }
