@@ -61,7 +61,7 @@ func TestNarrowScopeKeepsLargeRows(t *testing.T) {
 		mesh += meshtest.Object("Service", fmt.Sprint("monitoring/node-exporter-", i), "ports: ["+strings.Join(ports, ", ")+"]")
 	}
 	_, out, errs := run(t, "scope", "-f", saveText(t, "mesh.yaml", mesh))
-	if !regexp.MustCompile(`WHY\n(Service monitoring/node-exporter-\d .* 20 ports, .*…\n){5}\n`).MatchString(out) {
+	if !regexp.MustCompile(`WHY\n(Service monitoring/node-exporter-\d .* 20 ports.*\n){5}\n`).MatchString(out) {
 		t.Errorf("want five rows of one line:\n%s%s", out, errs)
 	}
 }

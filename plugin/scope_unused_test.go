@@ -222,7 +222,7 @@ func TestScopeReadsTrafficFromPrometheus(t *testing.T) {
 		want          string
 		marks         bool
 	}{
-		"both":              {serve(calls, measured), "", 0, `(?s)might\s+use\s+any.*MEASURED`, true},
+		"both":              {serve(calls, measured), "", 0, `(?s)might\s+use\s+any.*MEASURED.*suggest --demo --prometheus http`, true},
 		"by resource":       {serve(calls, measured), "--by resource", 0, `Service shop/recommend .* yes `, true},
 		"host":              {serve(calls, unexpected), "--host payment.billing", 0, `shop/cart-v1`, false},
 		"host as argument":  {serve(calls, unexpected), "redis.data.svc.cluster.local", 0, `traffic data`, false},

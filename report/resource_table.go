@@ -75,14 +75,17 @@ func shortenMiddle(name string, width int) string {
 	return string(r[:width-tail-1]) + "…" + string(r[len(r)-tail:])
 }
 
-// shortenWhy omits the last facts of each row until it fits on one line. The first fact always stays.
+// shortenWhy omits the longest facts of each row until it fits on one line. The first fact always stays.
 func shortenWhy(rows [][]string, width int) {
 	last := len(rows[0]) - 1
 	room := width - tableWidth(rows) + columnWidth(rows, last)
 	for _, row := range rows {
 		facts := strings.Split(row[last], ", ")
-		for n := len(facts) - 1; n > 0 && textui.Width(row[last]) > room; n-- {
-			row[last] = strings.Join(facts[:n], ", ") + ", …"
+		for len(facts) > 1 && textui.Width(row[last]) > room {
+			longest := slices.MaxFunc(facts[1:], func(x, y string) int { return len(x) - len(y) })
+			i := 1 + slices.Index(facts[1:], longest)
+			facts = slices.Delete(facts, i, i+1)
+			row[last] = strings.Join(facts, ", ")
 		}
 	}
 }
