@@ -64,7 +64,7 @@ func (o *scopeOptions) reportNamedHosts(g *global, in *input.Mesh, notFound erro
 	if len(hosts) == 0 || o.host != "" {
 		return notFound
 	}
-	if o.server.target != "" {
+	if o.server.target != "" && len(o.traffic.files) == 0 {
 		if err := o.readTraffic(g, true); err != nil {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
@@ -142,7 +143,7 @@ const inferenceGateway = `---
 func TestUnusedServicesNeedEvidence(t *testing.T) {
 	mesh := meshtest.Namespaces("shop", "stock") + httpServer("shop/web") + httpServer("shop/cart") + httpServer("stock/audit")
 	metrics := func(days, daysAgo int, scraped ...string) string {
-		m := &meshtest.Metrics{DaysAgo: daysAgo}
+		m := &meshtest.Metrics{DaysAgo: daysAgo, Today: time.Now().UTC()}
 		for _, workload := range append(scraped, "shop/web", "shop/cart") {
 			m.Scraped(workload, days)
 		}
@@ -173,7 +174,7 @@ func TestUnusedServicesNeedEvidence(t *testing.T) {
 }
 
 // Of 40 equal Services, the namespace functions has 8, which cause over 5% of the bytes. Each other namespace has one.
-func TestUnusedColumn(t *testing.T) {
+func TestScopeColumnOfMarks(t *testing.T) {
 	mesh := meshtest.Namespaces("shop") + meshtest.Workload{Name: "shop/web"}.String()
 	for i := range 40 {
 		name := fmt.Sprintf("team-%d/api", i)

@@ -1,6 +1,7 @@
 package meshtest
 
 import (
+	"cmp"
 	"encoding/json"
 	"strconv"
 	"strings"
@@ -13,7 +14,8 @@ import (
 // Metrics builds a file of saved traffic. Workloads and Services are written as "namespace/name".
 // Each series begins a number of days before a fixed date, and lasts until the end of the file.
 type Metrics struct {
-	DaysAgo int // when the file was saved
+	DaysAgo int       // when the file was saved
+	Today   time.Time // replaces the fixed date, if it is set
 	file    savedtraffic.File
 }
 
@@ -47,7 +49,7 @@ func (m *Metrics) Call(client, server string, age int, labels ...string) {
 }
 
 func (m *Metrics) add(list *[]savedtraffic.Series, labels map[string]string, age int) {
-	today := time.Date(2026, time.March, 31, 12, 0, 0, 0, time.UTC)
+	today := cmp.Or(m.Today, time.Date(2026, time.March, 31, 12, 0, 0, 0, time.UTC))
 	if age >= m.DaysAgo {
 		text, _ := json.Marshal(labels) // strings always have an encoding
 		*list = append(*list, savedtraffic.Series{Metric: text, Days: timeline.Days(today.AddDate(0, 0, -age), today.AddDate(0, 0, -m.DaysAgo))})
