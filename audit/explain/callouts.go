@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/follow"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -34,6 +35,20 @@ func (x *explainer) lostCalloutCauses(pod *dataplane.Pod, call *result.Call) []r
 		}
 	}
 	return nil
+}
+
+// pickerNotes describes the missing endpoint pickers of a gateway at which a request has an unknown outcome.
+func (x *explainer) pickerNotes(e *follow.End) (notes []string) {
+	pod, network := e.Path.Last().Flow.At, x.ways.Network()
+	if e.Outcome.Fate != calls.NotJudged || !pod.HasProxy() {
+		return nil
+	}
+	for _, c := range network.MissingCallouts(pod) {
+		if c.IsPicker && !network.MayBeSupplied(pod.Proxy().View, c) {
+			notes = append(notes, fmt.Sprintf("%s lacks the cluster %s for the %s, so %s.", nameOf(pod.Proxy()), c.Cluster, c, c.Consequence()))
+		}
+	}
+	return notes
 }
 
 // calloutNotes describes the missing clusters of the proxies that a successful request passes through.

@@ -84,6 +84,9 @@ func tlsText(tls *result.TLS) string {
 // notes lists what an outcome depends on that could not be checked.
 func (x *explainer) notes(ends []follow.End) (out []string) {
 	for i := range ends {
+		for _, note := range x.pickerNotes(&ends[i]) {
+			out = appendNew(out, note)
+		}
 		if ends[i].Outcome.Fate > calls.PassedOn {
 			continue
 		}

@@ -233,12 +233,13 @@ func (t *translation) convert(kind string, m *snapshot.Meta, rules []httpRule, m
 			}
 		}
 		destinations := weighted(field, r.backends, httpBackend)
+		pools := to.pools(r.backends)
 		route.Name = m.Namespace + "." + m.Name + "." + strconv.Itoa(n)
 		if r.name != nil {
 			route.Name = string(*r.name)
 		}
 		if len(r.matches) == 0 {
-			out = append(out, madeRoute{route, Origin{m, field, destinations}})
+			out = append(out, madeRoute{route, Origin{m, field, destinations, pools}})
 		}
 		for i, match := range r.matches {
 			if bad := badRegex(match); bad != "" {
@@ -249,7 +250,7 @@ func (t *translation) convert(kind string, m *snapshot.Meta, rules []httpRule, m
 			}
 			one := proto.CloneOf(route)
 			one.Match = []*networking.HTTPMatchRequest{match}
-			out = append(out, madeRoute{one, Origin{m, fieldOf(field+".matches", i), destinations}})
+			out = append(out, madeRoute{one, Origin{m, fieldOf(field+".matches", i), destinations, pools}})
 		}
 	}
 	return out, nil

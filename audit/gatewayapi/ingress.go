@@ -135,7 +135,7 @@ func (t *translation) ingressHost(host string, rules []ingressRule) {
 		for i := range r.HTTP.Paths {
 			field := fieldOf(fieldOf("spec.rules", r.index)+".http.paths", i)
 			if route := t.ingressRoute(r.of, field+".backend", &r.HTTP.Paths[i]); route != nil {
-				routes = append(routes, madeRoute{route, Origin{r.of, field, []string{field + ".backend"}}})
+				routes = append(routes, madeRoute{route, Origin{Object: r.of, Field: field, Destinations: []string{field + ".backend"}}})
 			}
 		}
 	}

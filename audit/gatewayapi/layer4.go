@@ -125,7 +125,7 @@ func (t *translation) tlsRules(o object[*gw.TLSRouteSpec], b *bound, names []str
 
 func originOfRule(m *snapshot.Meta, i int, refs []gw.BackendRef) Origin {
 	field := fieldOf("spec.rules", i)
-	return Origin{m, field, weighted(field, refs, plainBackend)}
+	return Origin{Object: m, Field: field, Destinations: weighted(field, refs, plainBackend)}
 }
 
 // addLayer4 adds the n-th VirtualService of a route.

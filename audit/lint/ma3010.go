@@ -14,6 +14,9 @@ var envoyFilterClusterMissing = &Rule{
 			if kind := m.Source.Kind; kind == "EnvoyFilter" || kind == "WasmPlugin" {
 				p.reportCallout(m, fmt.Sprintf("%s refers to cluster %s, which the patched proxies do not receive", kind, m.Cluster))
 			}
+			if m.IsPicker && !p.Ways.Network().MayBeSupplied(p.Proxy(m.groups[0]).View, m.Callout) {
+				p.reportCallout(m, fmt.Sprintf("the pool's gateway does not receive cluster %s of the endpoint picker", m.Cluster))
+			}
 		}
 	},
 }

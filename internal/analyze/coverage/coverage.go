@@ -39,6 +39,7 @@ var rules = []func(*Comparison){
 	(*Comparison).checkMissingClusters,
 	(*Comparison).checkAmbient,
 	(*Comparison).checkHiddenProviders,
+	(*Comparison).checkUnknownPickers,
 	(*Comparison).checkExtensionHosts,
 	(*Comparison).checkHeadlessPorts,
 	(*Comparison).checkPodAddresses,

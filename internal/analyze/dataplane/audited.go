@@ -55,6 +55,12 @@ func auditedDigest(list []*result.Resource, name string, message any) result.Dig
 	return 0
 }
 
+// HasPortCluster reports whether a proxy receives the cluster for one port of a host.
+func (n *Network) HasPortCluster(proxy *mesh.Proxy, host string, port int) bool {
+	_, outbound := n.configs.source(proxy, false)
+	return xdslist.Find(outbound().CDS, envoy.OutboundCluster(port, "", host)) != nil
+}
+
 // HasCluster reports whether a proxy receives a cluster for any port of a host.
 func (n *Network) HasCluster(proxy *mesh.Proxy, host string) bool {
 	_, outbound := n.configs.source(proxy, false)

@@ -81,7 +81,7 @@ func (n *Network) HasClusterFor(pod *Pod, c *Callout) bool {
 
 // Uses reports whether a proxy's configuration really has one of its Callouts. For example, a patch can match no listener.
 func (n *Network) Uses(proxy *mesh.Proxy, c *Callout) bool {
-	if c.Source.IsZero() {
+	if c.Source.IsZero() || c.IsPicker {
 		return true
 	}
 	refersToCluster := func(r *result.Resource) bool {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	meshconfig "istio.io/api/mesh/v1alpha1"
 	networking "istio.io/api/networking/v1alpha3"
@@ -13,7 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 )
 
-// Callout is a connection that a proxy itself opens, to an extension provider, a filter's service or a JWKS host.
+// Callout is a connection that a proxy itself opens, to an extension provider, a filter's service, a JWKS host or an endpoint picker.
 // Envoy finds the cluster by name. Unlike an application's request, a callout cannot become passthrough traffic.
 type Callout struct {
 	Cluster string
@@ -30,6 +31,8 @@ type Callout struct {
 	Dormant bool
 	// Traced is true if the requests that need the callout already follow it to its server.
 	Traced bool
+	// IsPicker is true for the endpoint picker of an InferencePool. The predicted routes do not refer to its cluster.
+	IsPicker bool
 
 	direct Backend // set for google_grpc, which resolves a name instead of using a cluster; Cluster is then its target_uri
 	scheme Scheme
@@ -48,6 +51,8 @@ const (
 	ScriptAborted     CalloutEffect = "the rest of the script is skipped"
 	TelemetryLost     CalloutEffect = "telemetry is lost"
 	MirrorLost        CalloutEffect = "mirrored requests are dropped"
+	PoolRequestsFail  CalloutEffect = "requests to the pool fail"
+	PickerSkipped     CalloutEffect = "requests to the pool are balanced without the picker"
 	UnknownEffect     CalloutEffect = "requests fail or a check is skipped"
 )
 
@@ -66,7 +71,8 @@ func (c *Callout) String() string {
 	if c.Source.IsZero() {
 		return c.Role
 	}
-	return c.Role + " of " + c.Source.Kind + " " + c.Source.Namespace + "/" + c.Source.Name
+	kind, _, _ := strings.Cut(c.Source.Kind, ".") // without the API group
+	return c.Role + " of " + kind + " " + c.Source.Namespace + "/" + c.Source.Name
 }
 
 // IsKnown reports whether the callout has a host, and that host is not a placeholder for an unknown one.
@@ -74,6 +80,9 @@ func (c *Callout) IsKnown(view *mesh.View) bool {
 	isPlaceholder := func(svc *mesh.Service) bool { return svc.Entry != nil && svc.Entry.Placeholder() }
 	return c.Host != "" && !slices.ContainsFunc(view.ServicesByHost(c.Host), isPlaceholder)
 }
+
+// HasTLSPort reports whether the callout's service declares its port as TLS or HTTPS.
+func (c *Callout) HasTLSPort(view *mesh.View) bool { return expectationsOf(view, c.Cluster).tls }
 
 // InBootstrap reports whether Istio's bootstrap template can define the cluster (tools/packaging/common/envoy_bootstrap.json).
 func (c *Callout) InBootstrap() bool {
@@ -98,6 +107,7 @@ type Callouts map[*mesh.View]*viewCallouts
 type viewCallouts struct {
 	providers map[*meshconfig.MeshConfig_ExtensionProvider]*Callout
 	declared  map[string][]declaredCallout // by the namespace of the resource
+	pools     []*Pool
 }
 
 // declaredCallout is a callout of the proxies that a resource selects.
@@ -111,11 +121,11 @@ type declaredCallout struct {
 func NewCallouts(m *mesh.Mesh) Callouts {
 	all := Callouts{}
 	for _, view := range m.Views {
-		v := &viewCallouts{providers: indexProviders(view), declared: map[string][]declaredCallout{}}
+		v := &viewCallouts{providers: indexProviders(view), declared: map[string][]declaredCallout{}, pools: findPools(view)}
 		for _, d := range slices.Concat(patchCallouts(view), pluginCallouts(view), jwksCallouts(view)) {
 			v.declared[d.Source.Namespace] = append(v.declared[d.Source.Namespace], d)
 		}
-		if len(v.providers)+len(v.declared) > 0 {
+		if len(v.providers)+len(v.declared)+len(v.pools) > 0 {
 			all[view] = v
 		}
 	}
@@ -133,7 +143,7 @@ func (all Callouts) Of(proxy *mesh.Proxy) []*Callout {
 // OfFilters is like Of, without the extension providers.
 func (all Callouts) OfFilters(proxy *mesh.Proxy) (list []*Callout) {
 	v := all[proxy.View]
-	if v == nil || len(v.declared) == 0 {
+	if v == nil || len(v.declared)+len(v.pools) == 0 {
 		return nil
 	}
 	add := func(namespace string, svc *mesh.Service) {
@@ -147,6 +157,11 @@ func (all Callouts) OfFilters(proxy *mesh.Proxy) (list []*Callout) {
 	add(proxy.Namespace, nil)
 	for _, svc := range proxy.WaypointServices() {
 		add(svc.Namespace, svc)
+	}
+	for _, pool := range all.Pools(proxy) {
+		if pool.Picker != nil {
+			list = append(list, pool.Picker)
+		}
 	}
 	return list
 }

@@ -106,7 +106,7 @@ func (x *Index) pick(positions []int) []Record {
 }
 
 func (x *Index) collect() *records {
-	all := appendPointers(nil, x.addresses(), x.findNamed(true), x.systemRecords(), x.providers())
+	all := appendPointers(nil, x.addresses(), x.findNamed(true), x.systemRecords(), x.providers(), x.poolRecords())
 	for _, o := range x.Observations() {
 		all = appendPointers(all, o.Records)
 	}

@@ -1,0 +1,34 @@
+package change
+
+import (
+	"github.com/mesh-audit/mesh-audit/audit/calls"
+	"github.com/mesh-audit/mesh-audit/audit/envoy"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+)
+
+// skipSameUnmodeledBackend ignores a request that reaches a gateway in another way, and then takes the same route to a backend
+// such as an InferencePool. That backend has no host, so the summaries name the previous hop instead.
+func (*classifier) skipSameUnmodeledBackend(v *verdict) {
+	if v.category != rerouted || v.lostProtection != "" {
+		return
+	}
+	before, after := unmodeledRouteOf(v.Before.Worst), unmodeledRouteOf(v.After.Worst)
+	if before != (proxyRoute{}) && before == after {
+		v.category = ignored
+	}
+}
+
+type proxyRoute struct{ workload, route string }
+
+// unmodeledRouteOf returns the route at which a path ends because its backend is not modeled, or zero.
+func unmodeledRouteOf(p *dataplane.Path) proxyRoute {
+	last := p.Last()
+	if last.Envoy == nil || last.Envoy.Outcome.Cluster != envoy.UnknownService || p.Outcome.Disposition() != dataplane.Unknown {
+		return proxyRoute{}
+	}
+	route := last.Envoy.At(calls.Route)
+	if route == nil { // a connection without HTTP
+		return proxyRoute{}
+	}
+	return proxyRoute{workloadName(last.Flow.At), route.Name}
+}

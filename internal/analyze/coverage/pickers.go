@@ -1,0 +1,38 @@
+package coverage
+
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+)
+
+// checkUnknownPickers reports a gateway that might lose the endpoint picker of an InferencePool, if the input does not name the picker.
+// A picker is always a Service in its pool's namespace.
+func (c *Comparison) checkUnknownPickers() {
+	if len(c.Head.Callouts()) == 0 {
+		return
+	}
+	for before, after := range c.workloadProxies {
+		for _, pool := range c.Head.Callouts().Pools(after.Proxy()) {
+			if pool.Picker == nil && c.losesClusterOf(pool.Ref.Namespace, before.Proxy(), after.Proxy()) {
+				c.gaps.Block("unknown-endpoint-picker", pool.Route,
+					effect.Problem("gateway %s loses a cluster of namespace %s, which might be the endpoint picker of InferencePool %s.",
+						workloadName(after), pool.Ref.Namespace, pool.Ref.Name).
+						Explain("The input does not name the picker. Without its cluster, requests to the pool fail.").
+						Next("To check this, add the InferencePool to the input, or use --on with a cluster snapshot."))
+			}
+		}
+	}
+}
+
+// losesClusterOf reports whether a gateway loses the cluster of a Service in a namespace.
+// The cluster filter also removes the Services that the input lacks.
+func (c *Comparison) losesClusterOf(namespace string, before, after *mesh.Proxy) bool {
+	startsFiltering := after.View.Flags.FilterGatewayClusterConfig && !before.View.Flags.FilterGatewayClusterConfig
+	return startsFiltering || slices.ContainsFunc(before.View.Services, func(svc *mesh.Service) bool {
+		return svc.Kubernetes && svc.Namespace == namespace && slices.ContainsFunc(svc.Ports, func(port mesh.Port) bool {
+			return c.Base.HasPortCluster(before, svc.Host, port.Number) && !c.Head.HasPortCluster(after, svc.Host, port.Number)
+		})
+	})
+}
