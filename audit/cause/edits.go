@@ -69,6 +69,9 @@ func (s *site) edits(c *result.Cause) []result.Fix {
 		}
 		return s.ofVirtualService(c)
 	case "DestinationRule":
+		if IsRuleSelector(c) {
+			return s.ofRuleSelector(c)
+		}
 		return s.ofRule(c)
 	case "HTTPRoute", "GRPCRoute", "TLSRoute", "TCPRoute", "ListenerSet":
 		return s.grant(c)

@@ -40,7 +40,11 @@ func (x *explainer) text(e *follow.End) string {
 // why returns the resources that decide the outcome, most important first, followed by those that were expected to apply.
 func (x *explainer) why(e *follow.End) []result.Cause {
 	t, r := x.traced(e)
-	return x.causes.Locate(x.caller.View, slices.Concat(t.balancerCauses(), r.causes(t), x.ambientNotes(e), x.ignored(e)))
+	selector := x.entrySelector(e)
+	if len(selector) > 0 && undeclared(e) != 0 { // the route itself is correct
+		return x.causes.Locate(x.caller.View, selector)
+	}
+	return x.causes.Locate(x.caller.View, slices.Concat(t.balancerCauses(), selector, r.causes(t), x.ambientNotes(e), x.ignored(e)))
 }
 
 // Causes returns the resources that decide the outcome of a traced request, most important first. It lets other commands

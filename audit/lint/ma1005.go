@@ -23,6 +23,15 @@ var subsetHidden = &Rule{
 				continue
 			}
 			c := d.causes[0]
+			if cause.IsRuleSelector(&c) {
+				p.reportDeadEnd(result.Finding{
+					Object: c.Object, Field: c.Field, Symptom: symptom(d.outcome),
+					Assumed: p.isAssumedService(p.Proxy(d.groups[0]).View, d.Host),
+					Message: fmt.Sprintf("a workloadSelector hides subset %s of %s from the route's clients", d.Subset, d.Host),
+					Cause:   fmt.Sprintf("%s routes to this subset. %s", refText(d.route), sentence(c.Text)),
+				}, d, d.groups...)
+				continue
+			}
 			why := ""
 			for _, other := range d.causes[1:] {
 				if other.Object == has {
@@ -46,6 +55,9 @@ var subsetHidden = &Rule{
 // hiddenRule is a DestinationRule that defines the subset of a dead end, and is not used
 // by its proxies; zero: there is none.
 func (p *Pass) hiddenRule(d *deadEnd) result.Ref {
+	if cause.IsRuleSelector(&d.causes[0]) {
+		return d.causes[0].Object
+	}
 	for _, c := range d.causes[1:] {
 		for i := range p.Mesh.Snapshot.DestinationRules {
 			rule := &p.Mesh.Snapshot.DestinationRules[i]

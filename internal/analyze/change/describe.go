@@ -114,7 +114,7 @@ func describeOutcome(s *reach.Summary) result.Outcome {
 	if r.Callout != nil && o.Reason == dataplane.NoCluster {
 		outcome.Text += " (no cluster)"
 	}
-	if r.Callout != nil && o.Failed() {
+	if r.Callout != nil && (o.Failed() || o.Reason == dataplane.PlaintextToTLSPort) {
 		outcome.Text += " for the " + r.Callout.String() + ", so " + r.Callout.Consequence()
 	}
 	if r.Source.System == dataplane.Istiod && o.Failed() {

@@ -50,8 +50,9 @@ func (c *Comparison) loses(client *Client, callout *dataplane.Callout) bool {
 	if !head.HasClusterFor(pod, callout) {
 		return head.Uses(pod.Proxy(), callout)
 	}
-	isSearched := callout.Traced || client.Kind == Workload && callout.Host != "" // as a host that the workload needs
-	if isSearched || callout.Source.IsZero() {
+	isSearched := callout.Source.IsZero() || client.Kind == Workload && callout.Host != "" // as a host that the workload needs
+	// On a TLS port, the search has only the connections that an application encrypts.
+	if callout.Traced || isSearched && !callout.HasTLSPort(pod.Proxy().View) {
 		return false
 	}
 	trace := func(side int) *Summary {
@@ -62,10 +63,15 @@ func (c *Comparison) loses(client *Client, callout *dataplane.Callout) bool {
 		return new(Summarize(paths))
 	}
 	after := trace(Head)
-	if !after.AlwaysFails() || after.Worst.Outcome.Reason == dataplane.DeniedByPolicy || head.Doubt(after.Worst).Placeholder {
+	if !failsCallout(after) || after.Worst.Outcome.Reason == dataplane.DeniedByPolicy || head.Doubt(after.Worst).Placeholder {
 		return false
 	}
-	return !trace(Base).AlwaysFails() && head.Uses(pod.Proxy(), callout)
+	return !failsCallout(trace(Base)) && head.Uses(pod.Proxy(), callout)
+}
+
+// failsCallout also counts plaintext to a TLS port, as the model of external authorization does.
+func failsCallout(s *Summary) bool {
+	return s.AlwaysFails() || s.Worst.Outcome.Reason == dataplane.PlaintextToTLSPort
 }
 
 // waypoints returns a client, without an ID, for each waypoint that both meshes have.
