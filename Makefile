@@ -138,7 +138,7 @@ check-generate: generate ## Fail if a generated document is not current
 
 ##@ Everyday
 
-check: tidy lint check-generate test test-shortcuts compat race ## Run the CI checks that need only Go
+check: tidy lint check-generate test test-shortcuts compat race ## Run the checks that need only Go
 
 # Only these targets need Node.js: the bundles are committed.
 WEB := internal/report/htmlreport/web
