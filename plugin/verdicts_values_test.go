@@ -57,7 +57,7 @@ func TestEveryFailingValuesFileIsReported(t *testing.T) {
 		with(repository{"route.yaml": "", "chart/values-dev.yaml": "{public: true}", "chart/values-prod.yaml": "{public: true}"})
 	status, output := checkLastCommit(t, base, base.edited(t, "chart/templates/all.yaml", "number: 80", "number: 81"))
 	for _, file := range []string{"chart/values-dev.yaml", "chart/values-prod.yaml"} {
-		if status != noVerdict || !strings.Contains(output, "With the Helm values in "+file+", ") {
+		if status != noVerdict || !strings.Contains(output, "with the Helm values in "+file+", ") {
 			t.Errorf("exit code %d, want no verdict because of %s:\n%s", status, file, output)
 		}
 	}

@@ -197,7 +197,7 @@ func TestValuesTrials(t *testing.T) {
 	}.commit(t)
 	for mode, want := range map[string]struct{ summary, gap string }{
 		"random": {"prod passed", passesWithValues},
-		"deny":   {"prod incomplete", "With the Helm values in prod/values-eu.yaml"},
+		"deny":   {"prod incomplete", "with the Helm values in prod/values-eu.yaml"},
 	} {
 		files{"prod/values-eu.yaml": "mode: " + mode}.write(t)
 		outcome, err := runPlan(t, againstHEAD(), PlanOptions{})
