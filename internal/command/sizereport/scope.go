@@ -30,7 +30,9 @@ func ScopeHTML(w io.Writer, c *audit.Computation, input string) error {
 	} else if len(c.Audit.Proxies) > 0 {
 		page.Verdict.Text = "The input has no workloads, so every sidecar is assumed."
 	}
-	if a.Usage != nil {
+	if costtext.HasUnused(a) { // the first section has the details
+		page.Verdict.Text += " " + costtext.UnusedHeadline(a)
+	} else if a.Usage != nil {
 		page.Verdict.Text += " " + costtext.Services(a)
 	}
 	blocking, limitations := htmlreport.Limitations(a.Diagnostics, a.Gaps)
@@ -106,7 +108,7 @@ func largestResources(a *result.Audit) htmlreport.Section {
 	}
 	summary := costtext.ByKind(a.Costs)
 	if costtext.HasUnused(a) {
-		summary += " " + costtext.UnusedAdvice
+		summary = costtext.Services(a) + " " + costtext.UnusedAdvice + " " + summary
 	}
 	if !costtext.ScopingHelps(a.Proxies) {
 		return table.Section(summary)
@@ -114,7 +116,9 @@ func largestResources(a *result.Audit) htmlreport.Section {
 	if !costtext.Reducible(a) {
 		return table.Section(summary + " " + costtext.AmbientAdvice)
 	}
-	summary = strings.TrimSpace(costtext.OutsideMesh(a.Costs, a.Mesh.Totals.Bytes) + " " + summary)
+	if !costtext.HasUnused(a) {
+		summary = strings.TrimSpace(costtext.OutsideMesh(a.Costs, a.Mesh.Totals.Bytes) + " " + summary)
+	}
 	return table.Section(summary + " To reduce this, run: kubectl mesh-audit suggest")
 }
 
