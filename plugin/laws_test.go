@@ -10,7 +10,7 @@ import (
 )
 
 // lawMesh enforces REGISTRY_ONLY and STRICT. The sidecars of namespace office import nothing from namespace shop.
-var lawMesh = meshtest.MeshConfig("outboundTrafficPolicy: {mode: REGISTRY_ONLY}") + meshtest.Namespaces("shop", "office", "edge") +
+var lawMesh = lawConfig("") + meshtest.Namespaces("shop", "office", "edge") +
 	meshtest.Object("PeerAuthentication", "istio-system/default", "mtls: {mode: STRICT}") +
 	appWithService("shop/web") + appWithService("shop/cart") +
 	meshtest.Workload{Name: "shop/cart-v2", Ports: "{containerPort: 8080}"}.String() +
@@ -51,6 +51,18 @@ var (
 		"{from: [{source: {principals: [cluster.local/ns/shop/sa/cart, cluster.local/ns/shop/sa/web]}}], "+
 		"to: [{operation: {methods: [GET, POST]}}]}, {to: [{operation: {paths: [/health]}}]}]")
 )
+
+func lawConfig(settings string) string {
+	return meshtest.MeshConfig(strings.TrimSuffix("outboundTrafficPolicy: {mode: REGISTRY_ONLY}, "+settings, ", "))
+}
+
+// lawMeshWith adds manifests to lawMesh. If they have a mesh configuration, it replaces the default one.
+func lawMeshWith(manifests string) string {
+	if strings.Contains(manifests, "kind: ConfigMap") {
+		return strings.Replace(lawMesh, lawConfig(""), "", 1) + manifests
+	}
+	return lawMesh + manifests
+}
 
 func egressHop(gateway, destination string) string {
 	return "{match: [{gateways: [" + gateway + "], port: 443, sniHosts: [api.bank.example]}], " +
@@ -117,6 +129,8 @@ type lawMistake struct {
 type lawFeature struct {
 	name, manifests string
 	hosts           []string
+	requires        string // manifests that the mesh already has
+	adding          lawExceptions
 	deniesRequests  bool // even its working form breaks requests, so law A does not apply
 	mistakes        []lawMistake
 }
@@ -171,7 +185,7 @@ var alarmingHeadline = regexp.MustCompile(`^(WARNING|FAILED|BREAKING|INCOMPLETE)
 //   - C: A working mesh has no lint error and no missing cluster, even without its workloads or Services.
 func TestLaws(t *testing.T) {
 	t.Chdir(t.TempDir())
-	for _, feature := range lawFeatures {
+	for _, feature := range slices.Concat(lawFeatures, dependentFeatures) {
 		for _, part := range []meshPart{everything, noWorkloads, istioOnly} {
 			t.Run(feature.name+"/"+string(part), func(t *testing.T) {
 				feature.checkWorking(t, part)
@@ -185,13 +199,12 @@ func TestLaws(t *testing.T) {
 
 func (f *lawFeature) checkWorking(t *testing.T, part meshPart) {
 	t.Helper()
+	working := lawMeshWith(f.requires + f.manifests)
 	if !f.deniesRequests {
-		status, report := part.diff(t, lawMesh, lawMesh+f.manifests, recommendedCheck)
-		if status != passes || alarmingHeadline.MatchString(report) {
-			t.Errorf("law A does not hold for the working feature: %s", report)
-		}
+		status, report := part.diff(t, lawMeshWith(f.requires), working, recommendedCheck)
+		f.adding.check(t, part, "law A for the working feature", status == passes && !alarmingHeadline.MatchString(report), report)
 	}
-	write(t, "working.yaml", part.of(lawMesh+f.manifests))
+	write(t, "working.yaml", part.of(working))
 	status, stdout, stderr := run(t, "lint", "-f", "working.yaml")
 	if status != passes {
 		t.Errorf("law C does not hold for lint: %s%s", stdout, stderr)
@@ -206,15 +219,15 @@ func (f *lawFeature) checkWorking(t *testing.T, part meshPart) {
 
 func (f *lawFeature) checkMistake(t *testing.T, part meshPart, m lawMistake) {
 	t.Helper()
-	working := lawMesh + f.manifests
-	broken := lawMesh + replacedOnce(t, f.manifests, m.right, m.wrong)
+	working := lawMeshWith(f.requires + f.manifests)
+	broken := lawMeshWith(f.requires + replacedOnce(t, f.manifests, m.right, m.wrong))
 
 	status, report := part.diff(t, working, broken, recommendedCheck)
 	if status == passes {
 		t.Errorf("the break passes: %s", report)
 	}
 	if !f.deniesRequests {
-		_, report = part.diff(t, lawMesh, broken, recommendedCheck)
+		_, report = part.diff(t, lawMeshWith(f.requires), broken, recommendedCheck)
 		m.adding.check(t, part, "law A", alarmingHeadline.MatchString(report), report)
 	}
 	status, report = part.diff(t, broken, working, recommendedCheck)

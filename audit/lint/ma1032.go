@@ -23,9 +23,9 @@ var tokenKeysMissing = &Rule{
 	Needs: []string{"RequestAuthentication", "Service", "Pod"},
 	Run: func(p *Pass) {
 		for _, m := range p.missingCallouts() {
-			switch view := p.Proxy(m.groups[0]).View; {
+			switch {
 			case m.Source.Kind != "RequestAuthentication":
-			case !p.definesService(view, m.Host) && !p.holds(m.Host):
+			case p.mayExistElsewhere(m):
 				p.NotJudged(m.Source, "JWKS host %s is not defined in the input", m.Host)
 			default:
 				p.reportCallout(m, "proxies cannot fetch the JWKS from "+m.Host)

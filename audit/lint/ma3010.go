@@ -11,7 +11,11 @@ var envoyFilterClusterMissing = &Rule{
 	Needs: []string{"Service", "ServiceEntry"},
 	Run: func(p *Pass) {
 		for _, m := range p.missingCallouts() {
-			if kind := m.Source.Kind; kind == "EnvoyFilter" || kind == "WasmPlugin" {
+			switch kind := m.Source.Kind; {
+			case kind != "EnvoyFilter" && kind != "WasmPlugin":
+			case p.mayExistElsewhere(m):
+				p.NotJudged(m.Source, "cannot check cluster %s, because the input does not define %s", m.Cluster, m.Host)
+			default:
 				p.reportCallout(m, fmt.Sprintf("%s refers to cluster %s, which the patched proxies do not receive", kind, m.Cluster))
 			}
 			if m.IsPicker && !p.Ways.Network().MayBeSupplied(p.Proxy(m.groups[0]).View, m.Callout) {

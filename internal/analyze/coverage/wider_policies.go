@@ -30,7 +30,8 @@ func (c *Comparison) relaxWiderPolicies() {
 	for i := range c.Diff.Gaps {
 		gap := &c.Diff.Gaps[i]
 		isCandidate := gap.Object.Kind == "AuthorizationPolicy" && slices.Contains(unknownPodCodes, gap.Code)
-		if isCandidate && c.onlyAllowsMore(keyOf(gap.Object)) {
+		isEdited := slices.ContainsFunc(c.edits, func(edit result.Input) bool { return keyOf(edit.Ref()) == keyOf(gap.Object) })
+		if isCandidate && isEdited && c.onlyAllowsMore(keyOf(gap.Object)) {
 			gap.Blocks = result.BlocksAccess
 			*gap = effect.Problem("the edit can only allow more requests, but the input does not show which.").
 				Next(unseen.SupplyWorkloads).Describe(*gap)

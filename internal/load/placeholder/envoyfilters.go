@@ -7,6 +7,7 @@ import (
 
 	networking "istio.io/api/networking/v1alpha3"
 
+	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
 
@@ -16,14 +17,24 @@ type filterPatch struct {
 	value map[string]any
 }
 
-// indexEnvoyFilter records the clusters that an EnvoyFilter adds, and the names of those that its ext_authz filters use.
-func (x *index) indexEnvoyFilter(from result.Ref, filter *networking.EnvoyFilter) {
-	for _, patch := range filter.GetConfigPatches() {
-		value := patch.GetPatch().GetValue().AsMap()
-		if patch.GetApplyTo() == networking.EnvoyFilter_CLUSTER {
-			x.addedClusters = append(x.addedClusters, filterPatch{from, value})
-		} else if text, err := json.Marshal(value); err == nil && strings.Contains(string(text), ".ExtAuthz") {
-			x.authorizerClusters = append(x.authorizerClusters, nestedFields[string](value, "cluster", "cluster_name", "clusterName")...)
+// indexPatch records the cluster that a patch adds, or those that its ext_authz filters use.
+// The services of other filters need no placeholder, because dataplane.Network.MayBeSupplied covers them.
+func (x *index) indexPatch(r *resource, patch *networking.EnvoyFilter_EnvoyConfigObjectPatch) {
+	value := patch.GetPatch().GetValue().AsMap()
+	if patch.GetApplyTo() == networking.EnvoyFilter_CLUSTER {
+		x.addedClusters = append(x.addedClusters, filterPatch{r.ref, value})
+	} else if text, err := json.Marshal(value); err == nil && strings.Contains(string(text), ".ExtAuthz") {
+		for _, name := range slices.Sorted(slices.Values(nestedFields[string](value, "cluster", "cluster_name", "clusterName"))) {
+			x.authorizerClusters = append(x.authorizerClusters, name)
+			to := reference{from: r.ref, protocol: protocolHTTP, use: calloutUse}
+			if len(nestedFields[map[string]any](value, "envoy_grpc", "envoyGrpc")) > 0 {
+				to.protocol = protocolGRPC
+			}
+			if cluster := envoy.ParseClusterName(name); strings.Contains(cluster.Host, ".") {
+				to.port = int32(cluster.Port)
+				to.subset = cluster.Subset
+				x.addHost(cluster.Host, to)
+			}
 		}
 	}
 }
@@ -38,7 +49,7 @@ func (x *index) indexAuthorizerClusters() {
 			address, _ := socket["address"].(string)
 			for _, port := range nestedFields[float64](socket, "port_value", "portValue") {
 				if host := x.qualifiedHost(cluster.from.Namespace, address); host != "" {
-					x.addHost(cluster.from, protocolHTTP, host, uint32(port), "")
+					x.addHost(host, reference{from: cluster.from, port: int32(port), protocol: protocolHTTP, use: calloutUse})
 				}
 			}
 		}

@@ -3,8 +3,6 @@ package placeholder
 import (
 	"slices"
 
-	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
-
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
@@ -20,7 +18,8 @@ func ForUnreadNamespaces(base, head *snapshot.Snapshot) (*load.Result, []result.
 	x.indexOtherNamespaces(head)
 	var gaps []result.Gap
 	for _, r := range x.references[len(known):] {
-		if !slices.ContainsFunc(known, func(k reference) bool { return k.service == r.service && k.port == r.port }) {
+		isSame := func(k reference) bool { return k.service == r.service && k.port == r.port && k.use != mirrorUse }
+		if r.use != mirrorUse && !slices.ContainsFunc(known, isSame) {
 			known = append(known, r)
 			gaps = append(gaps, effect.Unknown("unread-namespace", r.from,
 				effect.Problem("the new route destination %s/%s cannot be checked, because only namespace %s was read.",
@@ -28,18 +27,14 @@ func ForUnreadNamespaces(base, head *snapshot.Snapshot) (*load.Result, []result.
 					Next("Read the whole cluster, or use --on with a snapshot of it.")))
 		}
 	}
-	x.add(x.backendsFor(x.unknownBackends()))
+	x.control = controlPlaneOf(&snapshot.Snapshot{Istiods: base.Istiods, ConfigMaps: base.ConfigMaps}, base.Overrides)
+	x.add(exportsForOverlay(x).apply(x.backendsFor(x.unknownBackends())))
 	return x.files, gaps
 }
 
 func (x *index) indexOtherNamespaces(s *snapshot.Snapshot) {
-	for i := range s.VirtualServices {
-		x.indexVirtualService(s.VirtualServices[i].Ref(), s.VirtualServices[i].Spec)
-	}
-	for i := range s.Routing {
-		if spec, ok := s.Routing[i].Spec.(*gatewayv1.HTTPRouteSpec); ok {
-			x.indexRoute(s.Routing[i].Ref(), &gatewayv1.HTTPRoute{Spec: *spec})
-		}
+	for r := range resourcesIn(s) {
+		x.indexSpec(r)
 	}
 	x.references = slices.DeleteFunc(x.references, func(r reference) bool {
 		return r.service.Namespace == s.Partial || snapshot.Find(s.Services, r.service) != nil

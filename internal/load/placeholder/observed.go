@@ -33,8 +33,9 @@ func AddObserved(base, head Input, observed []Observed) {
 	before.references = before.observedReferences(after, observed, before.inventory.HasWorkloads)
 	backends := before.unknownBackends()
 	kept := slices.DeleteFunc(after.keptBackends(before, backends), after.lostRelease)
-	before.add(before.backendsFor(backends))
-	after.add(before.backendsFor(kept))
+	exports := exportsOf(before, after)
+	before.add(exports.apply(before.backendsFor(backends)))
+	after.add(exports.apply(before.backendsFor(kept)))
 	head.Files.Gaps = append(head.Files.Gaps, after.policyGaps(before, kept)...)
 }
 
@@ -77,7 +78,7 @@ func (x *index) observedReferences(after *index, observed []Observed, hasClients
 		if o.Port == defaultPorts[protocolTLS] {
 			protocol = protocolTLS
 		}
-		out = append(out, reference{from, service, o.Port, protocol, ""})
+		out = append(out, reference{from: from, service: service, port: o.Port, protocol: protocol})
 	}
 	return out
 }

@@ -14,7 +14,7 @@ import (
 func (x *index) operatorGaps(before *index, kept []*backend) (gaps []result.Gap) {
 	for _, b := range kept {
 		mayCreate := func(resource snapshot.Key) bool { return inventory.NamedAfter(b.key, resource) }
-		used := slices.IndexFunc(x.references, func(r reference) bool { return r.service == b.key })
+		used := slices.IndexFunc(x.references, func(r reference) bool { return r.service == b.key && r.use != mirrorUse })
 		removed := slices.IndexFunc(before.files.CustomResources, mayCreate)
 		if used >= 0 && removed >= 0 && !slices.ContainsFunc(x.files.CustomResources, mayCreate) {
 			resource := before.files.CustomResources[removed]

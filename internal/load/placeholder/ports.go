@@ -10,6 +10,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
@@ -53,6 +54,11 @@ func addPorts(backends []*backend, references []reference) {
 	for _, r := range references {
 		if b := byKey[r.service]; b != nil && r.port != 0 {
 			b.ports[r.port] = cmp.Or(b.ports[r.port], r.protocol)
+			if r.portName != "" {
+				names := map[int32]string{r.port: r.portName}
+				maps.Copy(names, b.portNames) // the backend of the other revision shares the old map
+				b.portNames = names
+			}
 		}
 	}
 }
@@ -82,7 +88,7 @@ func (x *index) withChangedUse(before *index, backends []*backend) (out []*backe
 // or the port on which the request arrived.
 func (x *index) droppedPortGaps(before *index, backends []*backend) (gaps []result.Gap) {
 	for _, b := range backends {
-		omitsPort := func(r reference) bool { return r.service == b.key && r.port == 0 }
+		omitsPort := func(r reference) bool { return r.service == b.key && r.port == 0 && r.use != mirrorUse }
 		for _, r := range x.references {
 			sameRoute := func(old reference) bool { return old.service == b.key && compareRefs(old.from, r.from) == 0 }
 			if b.service == nil && omitsPort(r) && slices.ContainsFunc(before.references, sameRoute) &&
@@ -96,4 +102,23 @@ func (x *index) droppedPortGaps(before *index, backends []*backend) (gaps []resu
 		}
 	}
 	return gaps
+}
+
+// calloutGaps reports the authorizers and egress proxies that move to a port or Service which is only assumed.
+// Working requests depend on them, although they keep their routes. The requests that a new policy checks are traced.
+func (x *index) calloutGaps(before *index, backends []*backend) []result.Gap {
+	var gaps effect.Gaps
+	for _, r := range x.references {
+		if r.use != calloutUse || r.from.Kind == "AuthorizationPolicy" && !before.defined[inventory.KeyOf(r.from)] {
+			continue
+		}
+		isAssumed := slices.ContainsFunc(backends, func(b *backend) bool { return b.key == r.service && b.service == nil })
+		isSame := func(old reference) bool { return old.service == r.service && old.port == r.port }
+		if isAssumed && !slices.ContainsFunc(before.references, isSame) {
+			gaps.Block("callout-service-missing", r.from,
+				effect.Problem("requests now depend on port %d of Service %s/%s, which is not in the input.",
+					r.port, r.service.Namespace, r.service.Name).Next(supplyService))
+		}
+	}
+	return gaps.List
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	meshconfig "istio.io/api/mesh/v1alpha1"
 	networking "istio.io/api/networking/v1alpha3"
 	security "istio.io/api/security/v1beta1"
 	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
@@ -20,6 +21,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
 
 // provider is a CUSTOM policy's reference to an extension provider.
@@ -39,17 +41,13 @@ type controlPlane struct {
 
 func findControlPlane(objects []load.Object, overrides snapshot.Overrides) controlPlane {
 	var settings load.Result
-	installed := false
 	for _, o := range objects {
 		_, isConfigMap := o.Obj.(*corev1.ConfigMap)
 		if d, ok := o.Obj.(*appsv1.Deployment); isConfigMap || ok && snapshot.DiscoveryContainer(d) != nil {
 			settings.Objects = append(settings.Objects, o)
-			installed = installed || ok && d.Annotations[snapshot.AssumedAnnotation] == ""
 		}
 	}
-	control := controlPlaneOf(settings.Snapshot(), overrides)
-	control.installed = installed
-	return control
+	return controlPlaneOf(settings.Snapshot(), overrides)
 }
 
 // controlPlaneOf takes ownership of a snapshot with only istiod and its ConfigMaps.
@@ -62,6 +60,7 @@ func controlPlaneOf(snap *snapshot.Snapshot, overrides snapshot.Overrides) contr
 	return controlPlane{
 		namespace: first.Namespace, root: first.RootNamespace, domain: first.Domain, views: views,
 		ingressSelector:     cmp.Or(first.Config.GetIngressSelector(), strings.TrimPrefix(first.Config.GetIngressService(), "istio-")),
+		installed:           inventory.InstallsIstio(snap),
 		gatewaysByNamespace: first.Flags.ScopeGatewayToNamespace,
 		configKnown: overrides.MeshConfigYAML != "" || slices.ContainsFunc(snap.ConfigMaps, func(cm snapshot.ConfigMap) bool {
 			return cm.Name != snapshot.CNIConfigMap && cm.Annotations[snapshot.AssumedAnnotation] == ""
@@ -69,23 +68,24 @@ func controlPlaneOf(snap *snapshot.Snapshot, overrides snapshot.Overrides) contr
 	}
 }
 
-// indexProviderServices treats the Service of each authorization provider in use as a backend.
-func (x *index) indexProviderServices() {
-	add := func(from result.Ref, protocol, service string, port uint32) {
-		if host := service[strings.Index(service, "/")+1:]; strings.Contains(host, ".") {
-			x.addHost(from, protocol, host, port, "")
+// addProviderService treats the Service of an authorization provider in use as a backend.
+// Those of other providers are only callouts, but providerPorts adds their ports to the backends.
+func (x *index) addProviderService(_ *resource, defined *meshconfig.MeshConfig_ExtensionProvider) {
+	service, port, protocol := authorizerOf(defined)
+	for _, used := range x.providers {
+		if used.name == defined.GetName() && strings.Contains(service, ".") {
+			x.addHost(service, reference{from: used.from, port: port, protocol: protocol, use: calloutUse})
 		}
 	}
-	for _, view := range x.control.views {
-		for _, defined := range view.Config.GetExtensionProviders() {
-			for _, used := range x.providers {
-				if used.name == defined.GetName() {
-					add(used.from, protocolHTTP, defined.GetEnvoyExtAuthzHttp().GetService(), defined.GetEnvoyExtAuthzHttp().GetPort())
-					add(used.from, protocolGRPC, defined.GetEnvoyExtAuthzGrpc().GetService(), defined.GetEnvoyExtAuthzGrpc().GetPort())
-				}
-			}
-		}
+}
+
+// authorizerOf returns an empty host for a provider of another type.
+func authorizerOf(p *meshconfig.MeshConfig_ExtensionProvider) (host string, port int32, protocol string) {
+	withoutNamespace := func(service string) string { return service[strings.Index(service, "/")+1:] }
+	if http := p.GetEnvoyExtAuthzHttp(); http != nil {
+		return withoutNamespace(http.GetService()), int32(http.GetPort()), protocolHTTP
 	}
+	return withoutNamespace(p.GetEnvoyExtAuthzGrpc().GetService()), int32(p.GetEnvoyExtAuthzGrpc().GetPort()), protocolGRPC
 }
 
 const (

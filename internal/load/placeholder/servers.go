@@ -107,7 +107,7 @@ func (x *meshIndex) knowsServices(namespace string) bool {
 // serverObjects returns the Services and endpoints of some servers. A Service that the head already has is the same in the base.
 func (r revisions) serverObjects(backends []*backend) (objects []load.Object) {
 	seen := map[snapshot.Key]bool{}
-	for _, a := range r[0].backendsFor(backends) {
+	for _, a := range exportsOf(r[0].index, r[len(r)-1].index).applyToServers(r[0].backendsFor(backends)) {
 		for _, obj := range a.objects {
 			switch o := obj.(type) {
 			case *corev1.Service:
@@ -156,8 +156,6 @@ func headlessSlices(s *snapshot.Snapshot, servers []load.Object) (objects []load
 // serverPolicyGaps reports the changed policies that can apply to assumed servers, unless the head already has a gap for them.
 func (r revisions) serverPolicyGaps(assumed []*backend, clients sets.Set[string]) []result.Gap {
 	base, head := r[0], r[1]
-	base.indexPolicies()
-	head.indexPolicies()
 	backends := slices.Clone(assumed)
 	for _, namespace := range sets.List(clients) { // their Services can all be route backends
 		backends = append(backends, &backend{key: serviceKey(namespace, unseen.AnyService)})

@@ -144,6 +144,14 @@ func (r revisions) unknownClients(mode Injection) (clients []selectedClient) {
 			}
 		}
 	}
+	for _, x := range r {
+		for _, c := range x.callers {
+			hasSidecar := slices.ContainsFunc(clients, func(other selectedClient) bool { return other.namespace == c.namespace })
+			if hasSidecar && r.mightSelectUnknown(c) {
+				selected[c.String()] = c
+			}
+		}
+	}
 	for _, key := range slices.Sorted(maps.Keys(selected)) {
 		clients = append(clients, selected[key])
 	}

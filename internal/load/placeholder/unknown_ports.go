@@ -31,7 +31,7 @@ func (x *index) unknownPort(service *corev1.Service) *corev1.ServicePort {
 func (x *index) wantedPorts(service *corev1.Service) (wanted []reference) {
 	key := serviceKey(service.Namespace, service.Name)
 	for _, r := range x.references {
-		if r.service == key && r.port != 0 {
+		if r.service == key && r.port != 0 && r.portName == "" {
 			wanted = append(wanted, r)
 		}
 	}
@@ -115,4 +115,4 @@ func (x *index) listensOnUnknownPort(namespace string) bool {
 }
 
 // portField matches the JSON of a policy that treats some ports differently from others.
-var portField = regexp.MustCompile(`"ports"|portLevelMtls|destination\.port`)
+var portField = regexp.MustCompile(`"ports"|"portNumber"|portLevelMtls|destination\.port`)

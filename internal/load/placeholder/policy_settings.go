@@ -1,0 +1,115 @@
+package placeholder
+
+import (
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+	meshconfig "istio.io/api/mesh/v1alpha1"
+	security "istio.io/api/security/v1beta1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+)
+
+// changedSetting names a mesh setting whose edit can make an AuthorizationPolicy deny more requests. It returns "" if there is none.
+func (x *index) changedSetting(head *index, p *policy) string {
+	spec, isAuthorization := p.spec.(*security.AuthorizationPolicy)
+	if !isAuthorization || p.dryRun {
+		return ""
+	}
+	for _, view := range x.control.views {
+		same := slices.IndexFunc(head.control.views, func(other *mesh.View) bool { return other.Revision == view.Revision })
+		before, after := view.Config, head.control.views[max(same, 0)].Config
+		roots := []string{before.GetRootNamespace(), after.GetRootNamespace()}
+		switch {
+		case x.changesAuthorizer(before, after, spec.GetProvider().GetName()):
+			return "authorization provider " + spec.GetProvider().GetName()
+		case changesIdentities(before, after, spec):
+			return "the trust domain or its aliases"
+		case roots[0] != roots[1] && slices.Contains(roots, p.ref.Namespace):
+			return "the root namespace"
+		case !proto.Equal(before.GetPathNormalization(), after.GetPathNormalization()) && slices.ContainsFunc(spec.GetRules(), matchesPaths):
+			return "path normalization"
+		}
+	}
+	return ""
+}
+
+func findProvider(config *meshconfig.MeshConfig, name string) *meshconfig.MeshConfig_ExtensionProvider {
+	for _, p := range config.GetExtensionProviders() {
+		if p.GetName() == name {
+			return p
+		}
+	}
+	return nil
+}
+
+// changesAuthorizer is false for a provider that already denies every request, because it is undefined or has a wrong port.
+func (x *index) changesAuthorizer(before, after *meshconfig.MeshConfig, name string) bool {
+	old := findProvider(before, name)
+	if old == nil || proto.Equal(old, findProvider(after, name)) {
+		return false
+	}
+	host, port, _ := authorizerOf(old)
+	key, _ := x.serviceOf("", host)
+	lacksPort := slices.ContainsFunc(x.services[key.Namespace], func(s *corev1.Service) bool {
+		hasKnownPorts := !isSynthesized(s.Labels) && s.Labels[UnknownPortsLabel] == "" && len(s.Spec.Ports) > 0
+		return s.Name == key.Name && hasKnownPorts && !hasPort(s, port)
+	})
+	return !lacksPort || old.GetEnvoyExtAuthzHttp().GetFailOpen() || old.GetEnvoyExtAuthzGrpc().GetFailOpen()
+}
+
+// changesIdentities reports whether a policy allows a trust domain that the mesh loses, or denies one that it gains.
+// Istio treats cluster.local in a principal as the mesh's own trust domain (pilot/pkg/security/trustdomain/bundle.go).
+func changesIdentities(before, after *meshconfig.MeshConfig, spec *security.AuthorizationPolicy) bool {
+	domainsOf := func(c *meshconfig.MeshConfig) sets.Set[string] {
+		return sets.New(c.GetTrustDomainAliases()...).Insert(c.GetTrustDomain())
+	}
+	lost, gained := domainsOf(before).Difference(domainsOf(after)), domainsOf(after).Difference(domainsOf(before))
+	matched, excluded := identitiesOf(spec)
+	if spec.GetAction() != security.AuthorizationPolicy_ALLOW {
+		matched, excluded = excluded, matched
+	}
+	return namesDomain(matched, lost) || namesDomain(excluded, gained)
+}
+
+// identitiesOf returns the principals and trust domains that the rules of a policy match and exclude.
+func identitiesOf(spec *security.AuthorizationPolicy) (matched, excluded []string) {
+	for _, rule := range spec.GetRules() {
+		for _, from := range rule.GetFrom() {
+			source := from.GetSource()
+			matched = slices.Concat(matched, source.GetPrincipals(), source.GetTrustDomains())
+			excluded = slices.Concat(excluded, source.GetNotPrincipals(), source.GetNotTrustDomains())
+		}
+		for _, condition := range rule.GetWhen() {
+			if condition.GetKey() == "source.principal" || condition.GetKey() == "source.trustDomain" {
+				matched = append(matched, condition.GetValues()...)
+				excluded = append(excluded, condition.GetNotValues()...)
+			}
+		}
+	}
+	return matched, excluded
+}
+
+func namesDomain(identities []string, domains sets.Set[string]) bool {
+	for _, identity := range identities {
+		pattern, _, _ := strings.Cut(identity, "/")
+		if pattern == "*" || strings.HasPrefix(identity, "cluster.local/") {
+			continue
+		}
+		for domain := range domains {
+			if domain == pattern || strings.Contains(pattern, "*") && strings.Contains(domain, strings.Trim(pattern, "*")) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func matchesPaths(rule *security.Rule) bool {
+	return slices.ContainsFunc(rule.GetTo(), func(to *security.Rule_To) bool {
+		return len(to.GetOperation().GetPaths())+len(to.GetOperation().GetNotPaths()) > 0
+	})
+}
