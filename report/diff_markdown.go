@@ -83,6 +83,7 @@ func (m *markdown) results(d *result.Diff) {
 	m.reasonLists()
 	m.unknown()
 	m.requests()
+	m.revisionMoves()
 	if m.view.endangersRequests() {
 		m.growth()
 	}

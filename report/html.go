@@ -113,6 +113,7 @@ func (e environment) page(input string) *htmlreport.Page {
 	for _, s := range view.sections() {
 		page.Add(view.htmlSection(s))
 	}
+	page.Add(view.movesSection())
 	page.Add(view.growthSection())
 	page.Add(view.reviewSections()...)
 	page.Add(view.acceptedSection(), findingsSection(newFindings, d.Findings.New))

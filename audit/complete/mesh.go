@@ -42,6 +42,9 @@ type meshFacts struct {
 	injectByDefault bool                           // sidecarInjectorWebhook.enableNamespacesByDefault
 	injectOnRequest bool                           // see injectsOnlyOnRequest
 	proxyLimits     map[string]corev1.ResourceList // see injectorLimits
+
+	revisions      map[string]*meshFacts // has a key for each installed revision; see of
+	nativeSidecars string                // ENABLE_NATIVE_SIDECARS of one revision, if it is "true" or "false"
 }
 
 // findMesh reads them from the istiod Deployments, the mesh ConfigMaps and the
@@ -50,6 +53,7 @@ func findMesh(r *load.Result, o snapshot.Overrides) meshFacts {
 	f := meshFacts{version: o.IstioVersion, versions: map[string]string{}, tags: map[string]string{}}
 	var istiod *appsv1.Deployment
 	var config *corev1.ConfigMap
+	istiods := map[string]*appsv1.Deployment{} // by revision
 	for _, obj := range r.Objects {
 		switch d := obj.Obj.(type) {
 		case *appsv1.Deployment:
@@ -58,6 +62,7 @@ func findMesh(r *load.Result, o snapshot.Overrides) meshFacts {
 				continue
 			}
 			rev := cmp.Or(environment(pilot)["REVISION"], d.Spec.Template.Labels[labelRevision], d.Labels[labelRevision], "default")
+			istiods[rev] = d
 			if version := pilotVersion(pilot); o.IstioVersion == "" && version != "" {
 				f.versions[rev] = version
 			}
@@ -108,6 +113,7 @@ func findMesh(r *load.Result, o snapshot.Overrides) meshFacts {
 	f.readConfig(text)
 	f.root = cmp.Or(f.root, "istio-system")
 	f.trustDomain = cmp.Or(f.trustDomain, "cluster.local")
+	f.readRevisions(r, istiods, o)
 	return f
 }
 

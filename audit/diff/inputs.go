@@ -59,6 +59,7 @@ func (c *comparer) eachChanged(note func(change string, was, is *result.Object))
 			note(result.InputUnread, nil, is)
 		case was == nil, replaced:
 			note("added", nil, is)
+		case is.Moved && !is.Assumed: // the tag or label is the input
 		case was.Digest != is.Digest && !onlyMarked(was, is) && !c.differsOnlyInUnsavedFields(was, is):
 			note("changed", was, is)
 		}

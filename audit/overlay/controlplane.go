@@ -1,6 +1,7 @@
 package overlay
 
 import (
+	networking "istio.io/api/networking/v1beta1"
 	networkingv1beta1 "istio.io/client-go/pkg/apis/networking/v1beta1"
 	corev1 "k8s.io/api/core/v1"
 
@@ -22,9 +23,13 @@ func ControlPlane(s *snapshot.Snapshot) *load.Result {
 		objects = append(objects, load.Object{Obj: restoreWebhook(&s.Webhooks[i])})
 	}
 	for i := range s.ProxyConfigs {
-		config := &networkingv1beta1.ProxyConfig{ObjectMeta: objectMeta(&s.ProxyConfigs[i].Meta)}
-		s.ProxyConfigs[i].Spec.DeepCopyInto(&config.Spec)
-		objects = append(objects, load.Object{Obj: config})
+		objects = append(objects, load.Object{Obj: restoreProxyConfig(&s.ProxyConfigs[i])})
 	}
 	return &load.Result{Objects: objects}
+}
+
+func restoreProxyConfig(row *snapshot.Config[*networking.ProxyConfig]) *networkingv1beta1.ProxyConfig {
+	config := &networkingv1beta1.ProxyConfig{TypeMeta: typeOf("networking.istio.io/v1beta1", "ProxyConfig"), ObjectMeta: objectMeta(&row.Meta)}
+	row.Spec.DeepCopyInto(&config.Spec)
+	return config
 }

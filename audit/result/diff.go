@@ -36,6 +36,8 @@ type Diff struct {
 	NotJudged string `json:"notJudged,omitempty"`
 	// Workloads that leave ambient mode and get no sidecar.
 	Unenrolled []UnenrolledWorkload `json:"unenrolled,omitempty"`
+	// Proxies that move to another istiod revision.
+	RevisionMoves []RevisionMove `json:"revisionMoves,omitempty"`
 	// New and fixed lint findings.
 	Findings  FindingChanges `json:"findings,omitzero"`
 	Groups    []DiffGroup    `json:"groups"`         // changed proxies that exist in both meshes

@@ -124,6 +124,7 @@ func (d *digester) row(meta *Meta, row any) {
 	case *Pod:
 		d.add(meta, r)
 		d.last().Assumed = r.Assumed
+		d.last().Moved = r.Moved
 		d.own(r.Owner.Kind, r.Owner.Name)
 		if r.Provenance != nil && r.Owner.Kind == "StatefulSet" {
 			d.last().Subdomain = new(r.Subdomain)

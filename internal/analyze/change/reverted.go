@@ -2,6 +2,7 @@ package change
 
 import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/overlay"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
@@ -44,5 +45,5 @@ func mixSnapshots(first, other *snapshot.Snapshot, inputs []result.Input, taken 
 	}
 	mixed := *partlyInAllClusters(first, other, objects)
 	mixed.Overrides = overrides
-	return &mixed
+	return overlay.Moved(first, &mixed)
 }
