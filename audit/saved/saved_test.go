@@ -91,6 +91,9 @@ func (f *filler) fill(v reflect.Value, path string) {
 	if strings.HasSuffix(path, ".Idle") || strings.HasSuffix(path, ".IdleProxies") { // a saved mesh has no idle pods
 		return
 	}
+	if strings.HasSuffix(path, ".Pods.Moved") { // only a comparison simulates a restart
+		return
+	}
 	switch at := v.Addr().Interface().(type) {
 	case *corev1.ServiceSpec:
 		*at = corev1.ServiceSpec{ClusterIP: fmt.Sprint("10.0.0.", f.n), Ports: []corev1.ServicePort{{Port: 80}}}
