@@ -35,6 +35,8 @@ func TestAmbientInstallation(t *testing.T) {
 	sidecars, ambient := meshtest.Namespaces("shop"), meshtest.Namespace("shop", meshtest.Ambient)
 	istiod, cni, ztunnel, operator := helm("istiod", profile), helm("cni", profile), helm("ztunnel", ""), istioOperator("")
 	all, canary := istiod+cni+ztunnel, helm("istiod", profile+", revision: canary")
+	beside := strings.Replace(canary, "name: istiod", "name: canary", 1)
+	movedZtunnel := helm("ztunnel", "revision: canary")
 	selectors := func(label string) string {
 		return istioOperator("values: {cni: {ambient: {enablementSelectors: [{namespaceSelector: {matchLabels: {" + label + "}}}]}}}")
 	}
@@ -49,12 +51,12 @@ func TestAmbientInstallation(t *testing.T) {
 		"install":           {base: istiod + sidecars, head: all + ambient},
 		"upgrade":           {base: all, head: strings.ReplaceAll(all, "1.31.0", "1.31.1"), both: ambient},
 		"log level":         {base: ztunnel, head: helm("ztunnel", "logLevel: debug"), both: istiod + cni + ambient},
-		"new revision":      {base: all, head: canary + cni + helm("ztunnel", "revision: canary"), both: ambient},
+		"new revision":      {base: ztunnel, head: beside + movedZtunnel, both: istiod + cni + ambient},
 		"other installer":   {base: operator, head: all, both: ambient},
 		"unused":            {base: all, head: istiod, both: sidecars},
 		"other exclusion":   {base: operator, head: istioOperator("values: {cni: {excludeNamespaces: [other]}}"), both: ambient},
 		"matching selector": {base: operator, head: selectors("kubernetes.io/metadata.name: shop"), both: ambient},
-		"waypoint revision": {head: revision("canary"), both: all + strings.Replace(canary, "name: istiod", "name: canary", 1) + ambient},
+		"waypoint revision": {head: revision("canary"), both: all + beside + ambient},
 
 		"no ztunnel":       {base: all, head: istiod + cni, both: ambient, gates: "incomplete"},
 		"no Sail ztunnel":  {base: sail("ZTunnel"), both: sail("Istio") + sail("IstioCNI") + ambient, gates: "incomplete"},
@@ -62,6 +64,7 @@ func TestAmbientInstallation(t *testing.T) {
 		"no CNI":           {base: all, head: istiod + ztunnel, both: ambient, gates: "incomplete"},
 		"wrong address":    {base: ztunnel, head: helm("ztunnel", "xdsAddress: 'x:15012'"), both: istiod + cni + ambient, gates: "incomplete"},
 		"old revision":     {base: istiod, head: canary, both: cni + ztunnel + ambient, gates: "incomplete"},
+		"early removal":    {base: all, head: canary + cni + movedZtunnel, both: ambient, gates: "incomplete"},
 		"unknown revision": {head: revision("canary"), both: all + ambient, gates: "incomplete"},
 
 		"CNI profile":  {base: cni, head: helm("cni", ""), both: istiod + ztunnel + ambient, gates: "lost"},

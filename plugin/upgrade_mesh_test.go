@@ -31,6 +31,7 @@ type upgradeMesh struct {
 	templateLabel  string // the revision or tag of the workloads of shop, or of its gateway
 	gateway        string // "", "injected", "istio" or "istio-waypoint"; with a gateway, shop has no sidecars
 	running        string // the revision of the pods in a cluster
+	hasPool        bool   // the route of the gateway "istio" leads to an InferencePool
 
 	// What only the revision "new" has.
 	meshConfig, proxyMetadata, flag, resources string
@@ -79,6 +80,9 @@ func (m upgradeMesh) manifests() []string {
 
 func (m upgradeMesh) installation(revision string) []string {
 	ambient := `{name: PILOT_ENABLE_AMBIENT, value: "` + fmt.Sprint(m.gateway == "istio-waypoint") + `"}`
+	if m.hasPool {
+		ambient += `, {name: ENABLE_GATEWAY_API_INFERENCE_EXTENSION, value: "true"}`
+	}
 	docs := []string{
 		fmt.Sprintf(`{apiVersion: apps/v1, kind: Deployment, metadata: {name: istiod-%[1]s, namespace: istio-system},
   spec: {selector: {matchLabels: {app: istiod, istio.io/rev: %[1]s}}, template: {
@@ -115,10 +119,14 @@ func (m upgradeMesh) gatewayResources() []string {
   spec: {hosts: [shop.example.com], gateways: [edge], http: [{route: [{destination: {host: cart}}]}]}}`,
 		}
 	case "istio":
+		backend := "{name: cart, port: 80}"
+		if m.hasPool {
+			backend = "{group: inference.networking.k8s.io, kind: InferencePool, name: chat}"
+		}
 		return []string{
 			fmt.Sprintf(gateway, m.revisionLabel(), "{name: http, port: 80, protocol: HTTP}"),
 			`{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: edge, namespace: shop},
-  spec: {parentRefs: [{name: edge}], hostnames: [shop.example.com], rules: [{backendRefs: [{name: cart, port: 80}]}]}}`,
+  spec: {parentRefs: [{name: edge}], hostnames: [shop.example.com], rules: [{backendRefs: [` + backend + `]}]}}`,
 		}
 	case "istio-waypoint":
 		return []string{fmt.Sprintf(gateway, m.revisionLabel(), "{name: mesh, port: 15008, protocol: HBONE}")}

@@ -2,6 +2,9 @@ package diff
 
 import (
 	"maps"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
@@ -19,10 +22,13 @@ func (c *comparer) markUnknown() {
 		in := &c.out.Inputs[i]
 		o := objectOf(in.Ref())
 		was, is := before[o], after[o]
-		if c.setsControlPlane(in) {
+		switch {
+		case c.head.isIstiod(o) && in.Base.IsZero() && c.base.anyIstiodHas(before, is):
+		case c.base.isIstiod(o) && in.Head.IsZero() && c.head.anyIstiodHas(after, was):
+		case c.setsControlPlane(in):
 			// Much of it is modelled: what counts is what has come, gone or cannot be named.
 			in.Unknown = !maps.Equal(was, is) || len(is) > 0 && in.Text == ""
-		} else {
+		default:
 			in.Unknown = len(was)+len(is) > 0 || hasUnknownProduct[in.ID]
 		}
 		if in.Unknown {
@@ -36,14 +42,19 @@ func (c *comparer) setsControlPlane(in *result.Input) bool {
 	if in.Kind != result.InputObject || in.Ref().Kind == "ConfigMap" {
 		return true
 	}
-	for _, s := range []*side{c.base, c.head} {
-		for i := range s.Mesh.ControlPlanes {
-			if objectOf(s.Mesh.ControlPlanes[i].Ref) == objectOf(in.Ref()) {
-				return true
-			}
-		}
-	}
-	return false
+	return c.base.isIstiod(objectOf(in.Ref())) || c.head.isIstiod(objectOf(in.Ref()))
+}
+
+func (s *side) isIstiod(o object) bool {
+	return slices.ContainsFunc(s.Mesh.ControlPlanes, func(istiod result.ControlPlane) bool { return objectOf(istiod.Ref) == o })
+}
+
+// anyIstiodHas reports whether one istiod has all the wanted limitations.
+// A revision that is installed or removed beside that istiod adds no unknown.
+func (s *side) anyIstiodHas(limitations map[object]map[string]bool, wanted map[string]bool) bool {
+	return slices.ContainsFunc(s.Mesh.ControlPlanes, func(istiod result.ControlPlane) bool {
+		return sets.KeySet(limitations[objectOf(istiod.Ref)]).IsSuperset(sets.KeySet(wanted))
+	})
 }
 
 // unmodelled is what is said of objects that are not, or not wholly, modelled and

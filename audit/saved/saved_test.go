@@ -91,7 +91,7 @@ func (f *filler) fill(v reflect.Value, path string) {
 	if strings.HasSuffix(path, ".Idle") || strings.HasSuffix(path, ".IdleProxies") { // a saved mesh has no idle pods
 		return
 	}
-	if strings.HasSuffix(path, ".Pods.Moved") { // only a comparison simulates a restart
+	if strings.HasSuffix(path, ".Moved") { // only a comparison simulates a restart
 		return
 	}
 	switch at := v.Addr().Interface().(type) {

@@ -9,13 +9,16 @@ import (
 // skipSameUnmodeledBackend ignores a request that reaches a gateway in another way, and then takes the same route to a backend
 // such as an InferencePool. That backend has no host, so the summaries name the previous hop instead.
 func (*classifier) skipSameUnmodeledBackend(v *verdict) {
-	if v.category != rerouted || v.lostProtection != "" {
-		return
-	}
-	before, after := unmodeledRouteOf(v.Before.Worst), unmodeledRouteOf(v.After.Worst)
-	if before != (proxyRoute{}) && before == after {
+	if v.category == rerouted && v.lostProtection == "" && takesSameUnmodeledRoute(v.Before.Worst, v.After.Worst) {
 		v.category = ignored
 	}
+}
+
+// takesSameUnmodeledRoute reports whether two paths end at one route whose backend is not modeled.
+// An edit of that route or of its backend is reported as a resource with an unknown effect.
+func takesSameUnmodeledRoute(before, after *dataplane.Path) bool {
+	route := unmodeledRouteOf(before)
+	return route != (proxyRoute{}) && route == unmodeledRouteOf(after)
 }
 
 type proxyRoute struct{ workload, route string }

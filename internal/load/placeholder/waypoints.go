@@ -26,9 +26,8 @@ func WaypointGaps(base, head *snapshot.Snapshot) (gaps []result.Gap) {
 	for i := range head.Routing {
 		if gateway := &head.Routing[i]; gateway.IsWaypoint() && !known[gateway.Labels[revisionLabel]] {
 			gaps = append(gaps, effect.Unknown("waypoint-revision", gateway.Ref(),
-				effect.Problem("no istiod in the input serves revision %s.", gateway.Labels[revisionLabel]).
-					Explain("Unless that revision is installed separately, this waypoint will not be deployed.").
-					Next("Correct the revision label, or add the manifests of that istiod with -f.")))
+				unservedRevision(head, gateway.Labels[revisionLabel]).
+					Explain("Unless that revision is installed separately, this waypoint will not be deployed.")))
 		}
 	}
 	return gaps
