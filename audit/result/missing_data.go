@@ -24,4 +24,5 @@ const (
 	UnnamedDestination MissingReason = "unnamedDestination" // the client has traffic without a host, which might be this request
 	RequestNotCaptured MissingReason = "notCaptured"        // the request does not pass through a proxy of the client
 	DataExpired        MissingReason = "expired"            // the file of the traffic setting is too old
+	ProxylessClient    MissingReason = "proxyless"          // the client uses proxyless gRPC, so no Envoy reports its requests
 )

@@ -204,7 +204,7 @@ func (c *classifier) retrace(v *verdict, r dataplane.Request) (ok bool) {
 // noteUncovered records the clients whose proxies are missing from the traffic data.
 func (c *classifier) noteUncovered(unknown dependency.UnknownClients) {
 	missingProxies := []result.MissingReason{
-		result.ProxyNotScraped, result.ZtunnelNotScraped, result.NoClientSeries, result.ClusterNotSelected,
+		result.ProxyNotScraped, result.ZtunnelNotScraped, result.NoClientSeries, result.ClusterNotSelected, result.ProxylessClient,
 	}
 	if !slices.Contains(missingProxies, unknown.Missing.Reason) {
 		return

@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/proxyless"
 	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
 )
 
@@ -134,6 +135,8 @@ func (w *Witnesses) ownWitness(client *reach.Client, view clientView) (isListed 
 	case w.Strict, IsShortLived(pod) && e.Status <= traffic.Silent && !wasScrapedForAWeek(&e):
 		return false, result.ShortLivedClient
 	case e.Missing == result.ZtunnelNotScraped && w.regainsReportingSidecar(client, view.sidecarKind):
+	case e.Missing == result.ProxyNotScraped && proxyless.Is(pod.Pod):
+		return false, result.ProxylessClient
 	case e.Missing != "":
 		return false, e.Missing
 	case !view.namesHost && w.base.Coverage().HasUnnamedTraffic(pod.Proxy(), view.kind):
@@ -243,6 +246,8 @@ func (w *Witnesses) describeMissing(reason result.MissingReason) result.MissingD
 	case result.ProxyNotScraped, result.DataExpired:
 	case result.NoClientSeries:
 		text = w.base.Coverage().Advice(traffic.ServersOnly)
+	case result.ProxylessClient:
+		text = proxyless.TrafficAdvice
 	case result.ZtunnelNotScraped:
 		text = "These workloads use ambient mode. Add the metrics or access logs of ztunnel."
 	case result.ClusterNotSelected:

@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/shared/ignore"
+	"github.com/mesh-audit/mesh-audit/internal/shared/proxyless"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
 )
@@ -183,9 +184,20 @@ func (dc *dailyCheck) findSigns() {
 	case dc.traffic.Expired():
 		dc.block(UnwatchedGap, result.Ref{}, "The saved traffic data has expired, so it omits newer requests.")
 	case !hasData:
-		dc.block(UnwatchedGap, result.Ref{}, "The traffic data covers none of the clients that have a Sidecar. "+
-			dc.dependencies.Coverage().Advice(scoped[0].clients[0].coverage.Status))
+		dc.block(UnwatchedGap, result.Ref{}, "The traffic data covers none of the clients that have a Sidecar. "+dc.coverageAdvice(scoped))
 	}
+}
+
+// coverageAdvice says how to add the clients of some Sidecars to the traffic data.
+func (ev *evidence) coverageAdvice(targets []*target) string {
+	for _, t := range targets {
+		for _, c := range t.clients {
+			if !c.isProxyless() {
+				return ev.dependencies.Coverage().Advice(c.coverage.Status)
+			}
+		}
+	}
+	return proxyless.TrafficAdvice
 }
 
 // passthroughByClient includes the plaintext that servers received from a known client. A log line has no namespace, so its pod name

@@ -12,6 +12,10 @@ import (
 // GapCode identifies the limitation that Gap returns.
 const GapCode result.GapCode = "proxyless-grpc"
 
+// TrafficAdvice replaces the advice to scrape the proxies, for clients that the traffic data lacks.
+const TrafficAdvice = "These clients use proxyless gRPC, so no Envoy reports their requests. " +
+	"List all their hosts in a CSV file, and add it with --traffic."
+
 // Gap returns the limitation of the prediction for such pods. The caller adds their names.
 func Gap() result.Gap {
 	return result.Gap{
