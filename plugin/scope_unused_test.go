@@ -102,6 +102,11 @@ func TestUnusedServices(t *testing.T) {
 				entry("egress/mail", "mail.example", "exportTo: [shop]"),
 			"shop,web,cart\nshop,cart,api.cards.example", []string{"egress/mail", "shop/fax", "shop/web"},
 		},
+		"DNS endpoint of a ServiceEntry": {
+			sidecars + httpServer("shop/relay") +
+				entry("shop/cards", "cards.example", "resolution: DNS, endpoints: [{address: relay.shop.svc.cluster.local}]"),
+			"shop,web,cart\nshop,cart,cards.example", []string{"shop/web"},
+		},
 		"revision without proxies": {
 			istiodWithTag("blue", "stable") + istiodWithTag("green", "canary") + istiodWithTag("retired", "old") +
 				meshtest.Namespace("shop", "istio.io/rev: blue") + shop +
