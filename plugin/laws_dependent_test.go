@@ -126,6 +126,8 @@ func TestPartOfTheMesh(t *testing.T) {
 		{"policy for an unknown Gateway", "", toGateway, noVerdict, "Gateway infra/shared"},
 		{"authorizer's port", guarded + config(authorizerSetting), guarded + config(strings.Replace(authorizerSetting, "9191", "9000", 1)),
 			noVerdict, "authorization provider auth"},
+		{"authorizer's timeout", guarded + config(authorizerSetting),
+			guarded + config(strings.Replace(authorizerSetting, "9191", "9191, timeout: 5s", 1)), passes, ""},
 		{"unused authorizer", namedAccount + config(authorizerSetting), namedAccount + config(""), passes, ""},
 		{"trust domain", namedAccount + config("trustDomain: corp.example"), namedAccount + config("trustDomain: new.example"),
 			noVerdict, "trust domain"},

@@ -171,8 +171,9 @@ func TestEnvironments(t *testing.T) {
 
 func TestReportLocatesChangedFiles(t *testing.T) {
 	t.Chdir(t.TempDir())
-	files{settings.FileName: onlyProd, "prod/mesh.yaml": shop, "prod/rule.yaml": harmless, "other/mesh.yaml": shop}.commit(t)
-	files{"prod/rule.yaml": strings.Replace(harmless, "RANDOM", "ROUND_ROBIN", 1), "other/mesh.yaml": shop + denyAll}.write(t)
+	files{settings.FileName: onlyProd, "prod/mesh.yaml": shop, "prod/rule.yaml": harmless, "other/mesh.yaml": shop + harmless}.commit(t)
+	edited := strings.Replace(harmless, "RANDOM", "ROUND_ROBIN", 1)
+	files{"prod/rule.yaml": edited, "other/mesh.yaml": shop + edited}.write(t)
 	outcome, err := runPlan(t, againstHEAD(), PlanOptions{})
 	if err != nil {
 		t.Fatal(err)

@@ -46,10 +46,22 @@ func findProvider(config *meshconfig.MeshConfig, name string) *meshconfig.MeshCo
 	return nil
 }
 
+// withoutTimeout omits the timeout of an authorizer, which can be nil. As with real workloads, a changed timeout is assumed to be harmless.
+func withoutTimeout(p *meshconfig.MeshConfig_ExtensionProvider) *meshconfig.MeshConfig_ExtensionProvider {
+	p = proto.CloneOf(p)
+	if http := p.GetEnvoyExtAuthzHttp(); http != nil {
+		http.Timeout = nil
+	}
+	if grpc := p.GetEnvoyExtAuthzGrpc(); grpc != nil {
+		grpc.Timeout = nil
+	}
+	return p
+}
+
 // changesAuthorizer is false for a provider that already denies every request, because it is undefined or has a wrong port.
 func (x *index) changesAuthorizer(before, after *meshconfig.MeshConfig, name string) bool {
 	old := findProvider(before, name)
-	if old == nil || proto.Equal(old, findProvider(after, name)) {
+	if old == nil || proto.Equal(withoutTimeout(old), withoutTimeout(findProvider(after, name))) {
 		return false
 	}
 	host, port, _ := authorizerOf(old)
