@@ -21,7 +21,7 @@ func TestCommentOmitsNoise(t *testing.T) {
 		d.Gaps = append(d.Gaps,
 			effect.FailedDownload(fmt.Sprint("wiki", i), result.Source{File: "wiki.yaml"}, "404 Not Found", false),
 			result.Gap{Kind: result.Unmodelled, Side: "head", Object: result.Ref{Kind: "Release", Name: fmt.Sprint("web", i)}, Text: "bad chart"},
-			result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll, Text: fmt.Sprintf("Chart %d is missing. Download it.", i)},
+			effect.Problem("Chart %d is missing.", i).Next("Download it.").Describe(result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll}),
 			result.Gap{Kind: result.Unmodelled, Object: result.Ref{Kind: "Application", Name: fmt.Sprint("addon", i)}, Text: "not rendered"})
 	}
 	var out strings.Builder

@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/reason"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
@@ -149,7 +150,9 @@ func checkHeadline(t *testing.T, d *result.Diff, chosen []fact) {
 	saved.Reasons = nil
 	// An earlier release stored only one obstacle for each condition.
 	losesReason := reason.List(d.Reasons).Has(result.ReasonNeedsWorkloads) && len(deciding(d.Reasons)) > 1
-	if got := report.Verdict(&saved); !strings.HasPrefix(got, label) || !losesReason && got != report.Verdict(d) {
+	// A stored text is not split, so its headline also has the advice.
+	got := strings.Replace(report.Verdict(&saved), ". "+strings.TrimSuffix(unseen.SupplyWorkloads, "."), "", 1)
+	if !strings.HasPrefix(got, label) || !losesReason && got != report.Verdict(d) {
 		t.Errorf("without the field, the headline is %q instead of %q", got, report.Verdict(d))
 	}
 }

@@ -60,7 +60,7 @@ func (a *absentClients) reason(network *dataplane.Network, namespace, account st
 		case observed && (otherClusters || !snap.Running()):
 			return "the traffic data has clients that are not in the input. Add their manifests with -f, or their cluster with --remote"
 		case answer.Reason != "" && !snap.Running() && (otherClusters || snap.Has(snapshot.Key{Kind: "Namespace", Name: namespace})):
-			return answer.Reason
+			return answer.Text()
 		}
 	}
 	return ""

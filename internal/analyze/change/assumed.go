@@ -38,12 +38,16 @@ func (a *Analysis) newAssumedFailures(head *dataplane.Network) *assumedFailures 
 	return f
 }
 
-func (f *assumedFailures) report(object result.Ref, prefix effect.Wording, subject, reason string) {
+func (f *assumedFailures) report(object result.Ref, prefix effect.Wording, subject string, doubt dataplane.Doubt) {
+	nextStep := "Check that no client depends on the route, or add the resources that it needs with -f or --on."
+	if doubt.NextStep != "" {
+		nextStep = doubt.NextStep + ". Otherwise, check that no client depends on the route."
+	}
 	f.gaps.Block("route-already-fails", object,
 		effect.Problem("the change removes or alters the route for %s%s, and mesh-audit cannot check the effect.", prefix, subject).
 			Explain("mesh-audit predicts that the route already fails without the change, but the route might work in your cluster. Reason "+
-				"for the predicted failure: %s.", effect.Wording(reason)).
-			Next("Check that no client depends on the route, or add the resources that it needs with -f or --on."))
+				"for the predicted failure: %s.", effect.Wording(doubt.Text)).
+			Next("%s", effect.Wording(nextStep)))
 }
 
 // checkRequest examines a gateway request that fails in both meshes.
@@ -57,8 +61,8 @@ func (f *assumedFailures) checkRequest(d *reach.Difference) {
 		return
 	}
 	for i := range d.Before.Paths {
-		if reason := f.base.Doubt(&d.Before.Paths[i]).Text; reason != "" {
-			f.report(result.Ref{}, "requests to ", d.Destination.Name(), reason)
+		if doubt := f.base.Doubt(&d.Before.Paths[i]); doubt.Text != "" {
+			f.report(result.Ref{}, "requests to ", d.Destination.Name(), doubt)
 			return
 		}
 	}

@@ -25,7 +25,7 @@ func (c *classifier) checkNewFault(v *verdict) {
 		after.Text += ", which hides a new fault: " + problemText(fault)
 	}
 	v.category, v.before, v.after = broken, &before, &after
-	if doubt := c.Networks[reach.Head].Doubt(v.NewFault).Text; doubt != "" {
+	if doubt := c.Networks[reach.Head].Doubt(v.NewFault).String(); doubt != "" {
 		v.category, after.Judged, after.Text = uncertain, false, after.Text+". However, "+doubt
 	}
 }

@@ -85,7 +85,7 @@ func (c *classifier) restsOnPlaceholder(v *verdict) string {
 	base, client := c.Networks[reach.Base], v.Client.Pods[reach.Head]
 	for _, d := range []dataplane.Doubt{c.Networks[reach.Head].Doubt(v.After.Worst), base.Destination(v.Before.Worst).PortsDoubt()} {
 		if d.Placeholder && !v.losesGatewayRoute() && (!d.Identity || client != nil && !base.NamesIdentity(client)) {
-			return "but " + d.Text
+			return "but " + d.String()
 		}
 	}
 	return ""

@@ -12,7 +12,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/idle"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
-	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
 // checkFields looks up each edited field of a Service or pod template. The specs of Istio and the Gateway API are modeled.
@@ -129,7 +128,7 @@ func (c *Comparison) checkServicesWithoutPods() {
 			c.gaps.Block("service-pods-missing", in.Ref(),
 				effect.Problem("the change removes this Service or edits its selector or ports, so requests might no longer reach its pods.").
 					Explain("The workload of those pods is not in the input, and %s.", effect.Wording(pods.Reason)).
-					Next(unseen.SupplyWorkloads))
+					Next("%s", effect.Wording(pods.NextStep)))
 		}
 	}
 }

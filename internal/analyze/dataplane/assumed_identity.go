@@ -26,8 +26,8 @@ func (n *Network) identityDoubt(p *Path) (d Doubt) {
 		if pattern.namesAccount(client) && n.assumesMeshConfig() || pattern.hasVariable() ||
 			client.Placeholder() && !slices.ContainsFunc(n.Pods(), pattern.matches) {
 			d = cmp.Or(d, Doubt{Placeholder: true, Identity: true, Text: "mesh-audit had to guess the identity of the denied client. It might be " +
-				pattern.text + ", which an AuthorizationPolicy lists. " +
-				"Add the client's manifests with -f, and the mesh configuration with --mesh-config"})
+				pattern.text + ", which an AuthorizationPolicy lists",
+				NextStep: "Add the client's manifests with -f, and the mesh configuration with --mesh-config"})
 		}
 	}
 	return d

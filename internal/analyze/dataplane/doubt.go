@@ -13,12 +13,16 @@ import (
 
 // Doubt is the missing or assumed input that a failure can result from. It is zero if the input proves the failure.
 type Doubt struct {
-	Text string // for users, with the next step
+	Text     string // a clause for users
+	NextStep string // can be empty
 	// Placeholder reports that the failure rests on a value that mesh-audit made up. Even a new failure is then unproven.
 	Placeholder bool
 	Identity    bool   // that value is the identity of the denied proxy
 	Unknown     Reason // replaces the outcome in explain and test; empty if the traced outcome is the likely one
 }
+
+// String joins the text and the next step.
+func (d Doubt) String() string { return inventory.Answer{Reason: d.Text, NextStep: d.NextStep}.Text() }
 
 // doubts has nil for a failure that the input always proves. A reason without a row depends on the backend.
 var doubts = map[Reason]func(*Network, *Path) Doubt{
@@ -30,7 +34,8 @@ var doubts = map[Reason]func(*Network, *Path) Doubt{
 	NoServicePort: func(n *Network, p *Path) (d Doubt) {
 		if svc := n.Destination(p); svc != nil && svc.Placeholder() {
 			d.Placeholder = true
-			d.Text = "Service " + svc.Namespace + "/" + svc.Name + " is not in the input, and might have this port. " + SupplyBackend
+			d.Text = "Service " + svc.Namespace + "/" + svc.Name + " is not in the input, and might have this port"
+			d.NextStep = SupplyBackend
 		}
 		return d
 	},
@@ -40,8 +45,8 @@ var doubts = map[Reason]func(*Network, *Path) Doubt{
 	},
 	BlockedByNetworkPolicy: func(_ *Network, p *Path) (d Doubt) {
 		if from := p.Last().Flow.From; from != nil && from.Placeholder() {
-			d.Text = "a NetworkPolicy appears to block the gateway, but mesh-audit had to guess the gateway's namespace and labels. " +
-				"Add the gateway's manifests to the input"
+			d.Text = "a NetworkPolicy appears to block the gateway, but mesh-audit had to guess the gateway's namespace and labels"
+			d.NextStep = "Add the gateway's manifests to the input"
 		}
 		return d
 	},
@@ -51,9 +56,10 @@ var doubts = map[Reason]func(*Network, *Path) Doubt{
 func (n *Network) Doubt(p *Path) Doubt {
 	switch row, listed := doubts[p.Outcome.Reason]; {
 	case p.Outcome.Reason == AuthorizerFailed && p.Last().Check != nil:
-		return Doubt{Text: n.Doubt(p.Last().Check).Text}
+		check := n.Doubt(p.Last().Check)
+		return Doubt{Text: check.Text, NextStep: check.NextStep}
 	case !listed:
-		return cmp.Or(n.Destination(p).PortsDoubt(), n.hostDoubt(p), Doubt{Text: n.missingBackend(p)})
+		return cmp.Or(n.Destination(p).PortsDoubt(), n.hostDoubt(p), n.missingBackend(p))
 	case row != nil:
 		return cmp.Or(n.Destination(p).PortsDoubt(), row(n, p))
 	}
@@ -80,7 +86,7 @@ func (s *Service) PortsDoubt() Doubt {
 		return Doubt{}
 	}
 	return Doubt{Placeholder: true, Text: "the port numbers of Service " + s.Namespace + "/" + s.Name +
-		" are placeholders for a secret or missing value. Use --on with a cluster snapshot"}
+		" are placeholders for a secret or missing value", NextStep: "Use --on with a cluster snapshot"}
 }
 
 // SupplyBackend is the next step if a placeholder stands in for a Service or its pods.
@@ -88,13 +94,14 @@ const SupplyBackend = "Add the missing manifests with -f, download their chart w
 
 // podsDoubt covers a lack of endpoints. A workload with the Service's name shows that the selector is wrong.
 func (n *Network) podsDoubt(p *Path) Doubt {
-	d, svc, snap := Doubt{Text: n.missingBackend(p)}, n.Destination(p), n.Mesh.Snapshot
+	d, svc, snap := n.missingBackend(p), n.Destination(p), n.Mesh.Snapshot
 	if svc == nil {
 		return d
 	}
 	name := svc.Namespace + "/" + svc.Name
 	if _, d.Placeholder = inventory.AssumedBackend(snap, n.Host(svc)); d.Placeholder {
-		d.Text = "the pods of Service " + name + " are not in the input, and might have these labels. " + SupplyBackend
+		d.Text = "the pods of Service " + name + " are not in the input, and might have these labels"
+		d.NextStep = SupplyBackend
 	}
 	isOwn := func(meta *snapshot.Meta, labels map[string]string) bool {
 		isAssumedSidecar := meta.Annotations[unseen.ForAnnotation] != ""
@@ -106,48 +113,49 @@ func (n *Network) podsDoubt(p *Path) Doubt {
 	if len(svc.Spec.Selector) > 0 && (lacksBothEnds || n.Inventory().Managed(svc.Namespace)) &&
 		!slices.ContainsFunc(snap.Workloads, func(w snapshot.Workload) bool { return isOwn(&w.Meta, w.PodLabels) }) &&
 		!slices.ContainsFunc(snap.Pods, func(pod snapshot.Pod) bool { return isOwn(&pod.Meta, pod.Labels) }) {
-		d.Unknown, d.Text = EndpointsNotInInput, NotInInput("the workload of Service "+name, n.Inventory().Workloads(svc.Namespace))
+		missing := NotInInput("the workload of Service "+name, n.Inventory().Workloads(svc.Namespace))
+		d = Doubt{Text: missing.Text, NextStep: missing.NextStep, Placeholder: d.Placeholder, Unknown: EndpointsNotInInput}
 	}
 	return d
 }
 
 // missingBackend describes the Service, DestinationRule or pods of a destination, if the input can lack them.
-func (n *Network) missingBackend(p *Path) string {
+func (n *Network) missingBackend(p *Path) Doubt {
 	backend, reason, inv := p.Backend(), p.Outcome.Reason, n.Inventory()
 	svc := n.Destination(p)
 	if backend.Host != "" && p.BackendService() == nil {
 		return NotInInput("the Service or ServiceEntry for "+backend.Host, inv.Host(backend.Host))
 	} else if backend.Host == "" || svc == nil {
-		return ""
+		return Doubt{}
 	}
 	name := svc.Namespace + "/" + svc.Name
 	switch {
 	case svc.Placeholder():
 		return NotInInput("Service "+name, inv.Object(svc.Key()))
 	case reason == NoCluster && svc.Port(backend.Port) == nil:
-		return ""
+		return Doubt{}
 	case len(n.Backends(svc)) == 0 && slices.ContainsFunc(n.Mesh.Snapshot.Workloads, func(w snapshot.Workload) bool {
 		return w.Namespace == svc.Namespace && w.Replicas == 0 && snapshot.Selects(svc.Spec.Selector, w.PodLabels)
 	}) && inv.Workloads(svc.Namespace).Reason != "":
-		return "the workload of Service " + name + " has no replicas in the input, but something else might scale it up. " +
-			"Use --on with a cluster snapshot"
+		return Doubt{Text: "the workload of Service " + name + " has no replicas in the input, but something else might scale it up",
+			NextStep: "Use --on with a cluster snapshot"}
 	case len(n.Backends(svc)) == 0:
 		return NotInInput("the workload of Service "+name, inv.Workloads(svc.Namespace))
 	case reason == NoCluster && backend.Subset != "" && inv.Managed(svc.Namespace):
 		return NotInInput("the DestinationRule for subset "+backend.Subset+" of Service "+name, inv.Workloads(svc.Namespace))
 	case reason == MTLSWithoutSidecar && !n.pods().usesLabels && !inv.Complete():
-		return "no Namespace in the input enables sidecar injection, but something else might. Use --inject"
+		return Doubt{Text: "no Namespace in the input enables sidecar injection, but something else might", NextStep: "Use --inject"}
 	case reason == MTLSWithoutSidecar:
 		return NotInInput("Namespace "+svc.Namespace+", which may enable sidecar injection,",
 			inv.Object(snapshot.Key{Kind: "Namespace", Name: svc.Namespace}))
 	}
-	return ""
+	return Doubt{}
 }
 
-// NotInInput describes a resource that might exist outside the input. It returns "" if the input decides the question.
-func NotInInput(subject string, answer inventory.Answer) string {
+// NotInInput describes a resource that might exist outside the input. It is zero if the input decides the question.
+func NotInInput(subject string, answer inventory.Answer) Doubt {
 	if answer.Reason == "" {
-		return ""
+		return Doubt{}
 	}
-	return subject + " is not in the input, but " + answer.Reason
+	return Doubt{Text: subject + " is not in the input, but " + answer.Reason, NextStep: answer.NextStep}
 }

@@ -125,7 +125,7 @@ func ParentKey(object *snapshot.Routing, parent gatewayv1.ParentReference) snaps
 func (c *checker) knowsParents(object *snapshot.Routing) bool {
 	for _, parent := range dataplane.ParentsOf(object) {
 		key := ParentKey(object, parent)
-		if parent.Kind != nil && *parent.Kind != "Gateway" || c.Inventory().AttachmentDoubt(c.Mesh.Snapshot, object.Key(), key) != "" {
+		if parent.Kind != nil && *parent.Kind != "Gateway" || c.Inventory().AttachmentDoubt(c.Mesh.Snapshot, object.Key(), key).Reason != "" {
 			return false
 		}
 		isIstio := func(g *snapshot.Config[*networking.Gateway]) bool { return inventory.KeyOf(g.Ref()) == key }

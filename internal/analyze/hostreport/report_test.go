@@ -91,7 +91,7 @@ func TestRows(t *testing.T) {
 		"route for gateways":    {public + door + routeTo("www.example", host), "www.example", "shop/web", "", "applies to sidecars"},
 		"wildcard route":        {public + door + routeTo("*.example.org", host), "a.example.org", "edge/door", "rds knows", "defines routes"},
 		"host of a Gateway":     {public + gateway("a.example") + routeTo("*", host), "a.example", "edge/door", "rds knows", "defines routes"},
-		"undefined destination": {door + routeTo("www.example", host), host, "edge/door", "rds knows NC", "no Service or ServiceEntry"},
+		"undefined destination": {door + routeTo("www.example", host), host, "edge/door", "rds NC", "no Service or ServiceEntry"},
 		"undiscovered":          {selective + entry("tools/rates", host), host, "shop/web", "", "discoverySelectors"},
 		"other revision":        {meshtest.Labeled(public, "istio.io/rev: canary"), host, "shop/web", "", "revision canary"},
 		"alias": {

@@ -15,7 +15,7 @@ func FailedDownload(name string, declared result.Source, text string, isTemporar
 	gap := result.Gap{Kind: result.Unmodelled, Code: failedDownloadCode, Object: object, All: true, Counted: true, Text: text}
 	if isTemporary {
 		gap.Blocks = result.BlocksAll
-		gap = Problem("%s", text).Explain("The failure might be temporary.").Next("Retry the command.").Describe(gap)
+		gap = Problem("%s", text).Explain("The failure might be temporary.").Next("Wait, and then retry the command.").Describe(gap)
 	}
 	return gap
 }
