@@ -46,7 +46,9 @@ func servesExternalHost(svc *mesh.Service, pod *snapshot.Pod) bool {
 func (a *Analysis) servedInBase(client dependency.Client, host string) bool {
 	for _, view := range a.networks[reach.Base].Mesh.Views {
 		for _, svc := range view.ServicesByHost(host) {
-			isServer := func(p *mesh.Proxy) bool { return dependency.ClientOf(p.Pod) == client && servesExternalHost(svc, p.Pod) }
+			isServer := func(p *mesh.Proxy) bool {
+				return dependency.ClientOf(p.Pod) == client && servesExternalHost(svc, p.Pod)
+			}
 			if slices.ContainsFunc(view.Proxies, isServer) {
 				return true
 			}

@@ -259,7 +259,7 @@ func (x *meshIndex) reportNewInjection(namespace string, gaps *effect.Gaps) {
 		gaps.Block("assumed-injection", ns.Ref(),
 			problem.Explain("The new sidecars would enforce the mesh's policies.").Next(unseen.SupplyWorkloads))
 	} else {
-		gaps.Add(assume(ns.Ref(), nil, textui.Sentence(problem.Explain("They are assumed to work with sidecars.").String())).gap)
+		gaps.Add(assume(ns.Ref(), nil, "%s They are assumed to work with sidecars.", textui.Sentence(problem.Problem)).gap)
 	}
 }
 
