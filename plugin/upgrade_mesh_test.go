@@ -87,7 +87,8 @@ func (m upgradeMesh) installation(revision string) []string {
 		fmt.Sprintf(`{apiVersion: apps/v1, kind: Deployment, metadata: {name: istiod-%[1]s, namespace: istio-system},
   spec: {selector: {matchLabels: {app: istiod, istio.io/rev: %[1]s}}, template: {
     metadata: {labels: {app: istiod, istio.io/rev: %[1]s, sidecar.istio.io/inject: "false"}},
-    spec: {containers: [{name: discovery, image: "istio/pilot:%s", args: [discovery], env: [{name: REVISION, value: %[1]s}, %[3]s, %s]}]}}}}`,
+    spec: {containers: [{name: discovery, image: "istio/pilot:%s", args: [discovery],
+      env: [{name: REVISION, value: %[1]s}, %[3]s, %s]}]}}}}`,
 			revision, revisionVersions[revision], ambient, m.ofNew(revision, m.flag)),
 		fmt.Sprintf(`{apiVersion: v1, kind: ConfigMap, metadata: {name: istio-%s, namespace: istio-system},
   data: {mesh: '{defaultConfig: %s, %s}'}}`, revision, m.proxyConfig(revision), m.ofNew(revision, m.meshConfig)),
