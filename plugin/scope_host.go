@@ -77,8 +77,11 @@ func (o *scopeOptions) reportNamedHosts(g *global, in *input.Mesh, notFound erro
 	if hosts[0] == o.selection.asked {
 		question.notFound = notFound
 	}
-	hasProxyFlags := o.xdsType != "" || o.by != "proxy" || o.resources || o.output == "html" || o.output == "name"
-	if hasProxyFlags || len(hosts) > 1 && (o.output == "json" || o.output == "yaml") {
+	hasProxyFlags := o.xdsType != "" || o.by != "proxy" || o.resources
+	hasProxyFormat := o.output == "html" || o.output == "name"
+	needsOneHost := o.output == "json" || o.output == "yaml"
+	isAmbiguous := needsOneHost && len(hosts) > 1
+	if hasProxyFlags || hasProxyFormat || isAmbiguous {
 		question.misuse = usageError("%s is not a proxy. Use --host with %s", o.selection.asked, strings.Join(hosts, " or "))
 	}
 	return question.answer(g, in)

@@ -191,7 +191,8 @@ func (x *explainer) gapsOf(proxies ...*mesh.Proxy) (out []result.Gap) {
 			touches = everywhere || slices.ContainsFunc(proxies, func(p *mesh.Proxy) bool { return p.Namespace == gap.Object.Namespace })
 		}
 		isRelevant := gap.Kind != result.Assumed || gap.Code == proxyless.GapCode
-		if touches && isRelevant && !slices.ContainsFunc(out, func(g result.Gap) bool { return g.Text == gap.Text && g.Object == gap.Object }) {
+		isSame := func(g result.Gap) bool { return g.Text == gap.Text && g.Object == gap.Object }
+		if touches && isRelevant && !slices.ContainsFunc(out, isSame) {
 			out = append(out, gap)
 		}
 	}

@@ -185,14 +185,16 @@ func (c *comparison) readPath(ctx context.Context, name string) (*reading, error
 	}
 	from.Cache = c.cache
 	files, err := from.load(ctx)
-	if err == nil && reportAmong(files) != "" {
-		err = fmt.Errorf("%s: a %s cannot be read from a pipe. Save it to a file", name, reportAmong(files))
-	}
-	if err == nil && nothingIn(files) && (len(files.Missing) == 0 || from.hint(name) != nil) {
-		err = withHint("no mesh resources found in "+name, from.hint(name))
-	}
 	if err != nil {
 		return nil, err
+	}
+	if report := reportAmong(files); report != "" {
+		return nil, fmt.Errorf("%s: a %s cannot be read from a pipe. Save it to a file", name, report)
+	}
+	if nothingIn(files) {
+		if hint := from.hint(name); hint != nil || len(files.Missing) == 0 {
+			return nil, withHint("no mesh resources found in "+name, hint)
+		}
 	}
 	c.Places.rewrite(files)
 	return &reading{label: name, files: files}, nil

@@ -20,12 +20,13 @@ func (a *Analysis) checkSelfServedHosts(d *result.Diff) {
 	done := map[dependency.Record]bool{}
 	for _, view := range head.Mesh.Views {
 		for _, svc := range view.Services {
-			if !svc.External || len(svc.Selector) == 0 {
+			if !isExternalWithSelector(svc) {
 				continue
 			}
 			for _, proxy := range view.Proxies {
 				key := dependency.Record{Client: dependency.ClientOf(proxy.Pod), Host: svc.Host}
-				if done[key] || !servesExternalHost(svc, proxy.Pod) || a.selected != nil && !a.selected.has(head.PodOf(proxy)) {
+				isSelected := a.selected == nil || a.selected.has(head.PodOf(proxy))
+				if done[key] || !isSelected || !selectsPod(svc, proxy.Pod) {
 					continue
 				}
 				done[key] = true
@@ -39,15 +40,17 @@ func (a *Analysis) checkSelfServedHosts(d *result.Diff) {
 	}
 }
 
-func servesExternalHost(svc *mesh.Service, pod *snapshot.Pod) bool {
-	return svc.External && len(svc.Selector) > 0 && svc.Namespace == pod.Namespace && snapshot.Selects(svc.Selector, pod.Labels)
+func isExternalWithSelector(svc *mesh.Service) bool { return svc.External && len(svc.Selector) > 0 }
+
+func selectsPod(svc *mesh.Service, pod *snapshot.Pod) bool {
+	return svc.Namespace == pod.Namespace && snapshot.Selects(svc.Selector, pod.Labels)
 }
 
 func (a *Analysis) servedInBase(client dependency.Client, host string) bool {
 	for _, view := range a.networks[reach.Base].Mesh.Views {
 		for _, svc := range view.ServicesByHost(host) {
 			isServer := func(p *mesh.Proxy) bool {
-				return dependency.ClientOf(p.Pod) == client && servesExternalHost(svc, p.Pod)
+				return dependency.ClientOf(p.Pod) == client && isExternalWithSelector(svc) && selectsPod(svc, p.Pod)
 			}
 			if slices.ContainsFunc(view.Proxies, isServer) {
 				return true

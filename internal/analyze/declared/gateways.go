@@ -66,7 +66,8 @@ func (s server) imports(r *route) bool {
 // uses reports whether the server applies a route to the hosts that both have.
 func (s server) uses(r *route) bool {
 	redirects := s.HTTPSRedirect() && !s.Protocol.IsTLS()
-	return !redirects && s.routeType() == r.scheme && r.appliesToPort(int(s.Spec.GetPort().GetNumber())) && s.imports(r)
+	matchesListener := s.routeType() == r.scheme && r.appliesToPort(int(s.Spec.GetPort().GetNumber()))
+	return !redirects && matchesListener && s.imports(r)
 }
 
 // routeType returns the type of routes that the server uses.

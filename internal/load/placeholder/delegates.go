@@ -34,7 +34,8 @@ func (r revisions) delegateGaps() (gaps []result.Gap) {
 	for _, d := range base.delegates {
 		isKnown := base.defined[d.delegate] || head.defined[d.delegate]
 		hasRoutes := slices.ContainsFunc(base.snap.VirtualServices, func(vs virtualService) bool { return vs.Namespace == d.delegate.Namespace })
-		if isKnown || hasRoutes && !base.inventory.Managed(d.delegate.Namespace) || keepsDelegation(base.snap, head.snap, d) {
+		isProbablyAbsent := hasRoutes && !base.inventory.Managed(d.delegate.Namespace)
+		if isKnown || isProbablyAbsent || keepsDelegation(base.snap, head.snap, d) {
 			continue
 		}
 		gaps = append(gaps, effect.Unknown("delegate-missing", d.root,

@@ -25,9 +25,7 @@ type missingProxies struct {
 // A proxy in another namespace shows nothing about them. Package coverage reports an input without any proxy.
 func (r revisions) uncheckedGaps(mode Injection, clients sets.Set[string], known []result.Gap) (gaps []result.Gap) {
 	m := missingProxies{r, mode, clients}
-	if !m.anywhere(func(f *namespaceFacts) bool {
-		return f.hasApplication || f.hasSidecarProxy || f.hasGateway || f.hasWaypoint
-	}) {
+	if !m.anywhere(func(f *namespaceFacts) bool { return f.hasApplication || f.hasProxy() }) {
 		return nil
 	}
 	reported := sets.New[snapshot.Key]()
@@ -129,7 +127,8 @@ func (m missingProxies) ofGatewayPolicy(p *policy) string {
 	return "the gateway pods that it applies to"
 }
 
-// hasAllGateways is like index.installsAllGateways.
+// hasAllGateways reports whether the input installs istiod and a gateway, and no unrendered release might install another.
+// Unlike index.installsAllGateways, it examines a completed mesh, so it must skip the placeholders.
 func (m missingProxies) hasAllGateways() bool {
 	head := m.revisions[1]
 	isGateway := func(labels map[string]string) bool { return !isSynthesized(labels) && namesGateway(labels) }

@@ -24,7 +24,10 @@ func ComesFrom(vs *mesh.VirtualService, resources map[snapshot.Key]bool) bool {
 // IsExportedTo reports whether the proxies of a namespace can see a VirtualService.
 func IsExportedTo(vs *mesh.VirtualService, namespace string) bool {
 	return slices.ContainsFunc(vs.ExportTo, func(to string) bool {
-		return to == "*" || to == namespace || to == "." && namespace == vs.Namespace
+		if to == "." {
+			to = vs.Namespace
+		}
+		return to == "*" || to == namespace
 	})
 }
 

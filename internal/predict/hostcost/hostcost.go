@@ -63,7 +63,8 @@ func addEndpointPush(cost *result.HostCost, a *result.Audit, m *mesh.Mesh, host 
 	for _, view := range m.Views {
 		if svc := view.Service(host, s.Namespace); svc != nil {
 			s.HTTP = OnlyHTTP(svc)
-			cost.Headless = svc.Kubernetes && s.Headless && (!s.HTTP || view.Behaviours.Push.UnrelatedKindsResendEndpoints)
+			pushesMoreThanEndpoints := !s.HTTP || view.Behaviours.Push.UnrelatedKindsResendEndpoints
+			cost.Headless = svc.Kubernetes && s.Headless && pushesMoreThanEndpoints
 		}
 	}
 	cost.PushBytes += diff.EndpointPush(a, &s)
