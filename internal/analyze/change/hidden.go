@@ -25,7 +25,10 @@ func (c *classifier) checkNewFault(v *verdict) {
 		after.Text += ", which hides a new fault: " + problemText(fault)
 	}
 	v.category, v.before, v.after = broken, &before, &after
-	if doubt := c.Networks[reach.Head].Doubt(v.NewFault).String(); doubt != "" {
-		v.category, after.Judged, after.Text = uncertain, false, after.Text+". However, "+doubt
+	if doubt := c.Networks[reach.Head].Doubt(v.NewFault); doubt.Text != "" {
+		after.Judged = false
+		after.Text += ". However, " + doubt.String()
+		v.category = uncertain
+		v.nextStep = doubt.NextStep
 	}
 }

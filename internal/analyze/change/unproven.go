@@ -10,6 +10,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
@@ -31,11 +32,18 @@ func (c *classifier) weighAssumptions(v *verdict) {
 	if v.category == broken {
 		condition = cmp.Or(c.restsOnPlaceholder(v), c.routeInChart(v), c.movesFromAssumedGateway(v))
 	}
-	if condition != "" {
-		outcome := describeOutcome(&v.After)
-		outcome.Judged, outcome.Text = false, outcome.Text+", "+condition
-		v.category, v.after = uncertain, &outcome
+	if condition.Text != "" {
+		v.setDoubtful(describeOutcome(&v.After), condition)
 	}
+}
+
+// setDoubtful reports an outcome that holds only under a condition.
+func (v *verdict) setDoubtful(outcome result.Outcome, condition dataplane.Doubt) {
+	outcome.Judged = false
+	outcome.Text += ", " + condition.String()
+	v.category = uncertain
+	v.after = &outcome
+	v.nextStep = condition.NextStep
 }
 
 // isNewService reports a request that was not known to work, to a Service that the change adds.
@@ -48,7 +56,10 @@ func (c *classifier) isNewService(v *verdict) bool {
 }
 
 // unknownNewBackend finds a placeholder, or a port or subset of one, that only the change refers to.
-func (c *classifier) unknownNewBackend(v *verdict) string {
+func (c *classifier) unknownNewBackend(v *verdict) dataplane.Doubt {
+	ifService := func(svc snapshot.Key, condition string) dataplane.Doubt {
+		return dataplane.Doubt{Text: fmt.Sprintf("if Service %s/%s %s", svc.Namespace, svc.Name, condition), NextStep: dataplane.SupplyBackend}
+	}
 	for _, backend := range v.After.Backends {
 		svc, isAssumed := inventory.AssumedBackend(c.Networks[reach.Head].Mesh.Snapshot, backend.Host)
 		if !isAssumed || c.Networks[reach.Head].Service(svc.Namespace, svc.Name) == nil {
@@ -56,14 +67,14 @@ func (c *classifier) unknownNewBackend(v *verdict) string {
 		}
 		switch old := c.Networks[reach.Base].Service(svc.Namespace, svc.Name); {
 		case old == nil, c.movesToAssumedServer(v, old, backend.Host):
-			return fmt.Sprintf("if Service %s/%s and its pods exist. %s", svc.Namespace, svc.Name, dataplane.SupplyBackend)
+			return ifService(svc, "and its pods exist")
 		case old.Placeholder() && old.Port(backend.Port) == nil:
-			return fmt.Sprintf("if Service %s/%s has port %d. %s", svc.Namespace, svc.Name, backend.Port, dataplane.SupplyBackend)
+			return ifService(svc, fmt.Sprintf("has port %d", backend.Port))
 		case assumesSubset(c.Networks[reach.Head], svc, backend.Subset) && !assumesSubset(c.Networks[reach.Base], svc, backend.Subset):
-			return fmt.Sprintf("if Service %s/%s has subset %s. %s", svc.Namespace, svc.Name, backend.Subset, dataplane.SupplyBackend)
+			return ifService(svc, "has subset "+backend.Subset)
 		}
 	}
-	return ""
+	return dataplane.Doubt{}
 }
 
 // movesToAssumedServer reports whether a request for another host is newly routed to a server that nothing shows to exist.
@@ -81,14 +92,15 @@ func assumesSubset(network *dataplane.Network, svc snapshot.Key, name string) bo
 }
 
 // restsOnPlaceholder covers a new failure if either outcome rests on made-up ports, labels or identities.
-func (c *classifier) restsOnPlaceholder(v *verdict) string {
+func (c *classifier) restsOnPlaceholder(v *verdict) dataplane.Doubt {
 	base, client := c.Networks[reach.Base], v.Client.Pods[reach.Head]
 	for _, d := range []dataplane.Doubt{c.Networks[reach.Head].Doubt(v.After.Worst), base.Destination(v.Before.Worst).PortsDoubt()} {
 		if d.Placeholder && !v.losesGatewayRoute() && (!d.Identity || client != nil && !base.NamesIdentity(client)) {
-			return "but " + d.String()
+			d.Text = "but " + d.Text
+			return d
 		}
 	}
-	return ""
+	return dataplane.Doubt{}
 }
 
 // losesGatewayRoute reports whether a request ends at its gateway, which no longer has a route for it.
@@ -98,32 +110,37 @@ func (v *verdict) losesGatewayRoute() bool {
 }
 
 // routeInChart covers a route that moves into the values of a release whose chart is not available.
-func (c *classifier) routeInChart(v *verdict) string {
+func (c *classifier) routeInChart(v *verdict) dataplane.Doubt {
 	serves := func(side int) bool {
 		return slices.ContainsFunc(c.Networks[side].Inventory().ChartRoutes(), func(h string) bool { return hostname.Overlap(h, v.Request.Host) })
 	}
 	if !v.losesGatewayRoute() || !serves(reach.Head) || serves(reach.Base) {
-		return ""
+		return dataplane.Doubt{}
 	}
-	return "unless the Helm release whose values now name this host creates the route. Download its chart with --allow-network"
+	return dataplane.Doubt{
+		Text:     "unless the Helm release whose values now name this host creates the route",
+		NextStep: "Download its chart with --allow-network",
+	}
 }
 
 // movesFromAssumedGateway covers a host that moves to another Gateway from one that is only assumed to exist.
-func (c *classifier) movesFromAssumedGateway(v *verdict) string {
+func (c *classifier) movesFromAssumedGateway(v *verdict) dataplane.Doubt {
 	if !v.losesGatewayRoute() {
-		return ""
+		return dataplane.Doubt{}
 	}
 	before, after := gatewaysOf(c.Networks[reach.Base].Mesh, v.Request.Host), gatewaysOf(c.Networks[reach.Head].Mesh, v.Request.Host)
 	for name, isAssumed := range before {
 		if _, kept := after[name]; kept || !isAssumed {
-			return ""
+			return dataplane.Doubt{}
 		}
 	}
 	if len(before) == 0 || len(after) == 0 {
-		return ""
+		return dataplane.Doubt{}
 	}
-	return "but only if the previous Gateway exists: another Gateway now serves the host. " +
-		"Add the previous Gateway with -f, or use --on with a cluster snapshot"
+	return dataplane.Doubt{
+		Text:     "but only if the previous Gateway exists: another Gateway now serves the host",
+		NextStep: "Add the previous Gateway with -f, or use --on with a cluster snapshot",
+	}
 }
 
 // routesOf returns the VirtualServices that cover a host.
