@@ -2,7 +2,6 @@ package suggest
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -35,21 +34,22 @@ type trafficReview struct {
 }
 
 // observe summarizes the traffic data, and rejects data that is unfit as evidence.
-func (tr *trafficReview) observe() error {
+func (tr *trafficReview) observe() *unfitTrafficError {
 	if tr.traffic == nil {
 		return nil
 	}
 	if tr.current.Audit.RunningProxies() == 0 {
-		return errors.New("the input has no proxies. Include the workloads, and specify --inject if their namespaces are not labeled. " +
+		return unfitTraffic("the input has no proxies", "Include the workloads, and specify --inject if their namespaces are not labeled",
 			"If remote charts deploy them, add --allow-network, or read them from the cluster with --on live")
 	}
 	if !slices.ContainsFunc(tr.traffic.Records(), func(r traffic.Record) bool { return !r.DestinationOnly }) {
-		return errors.New(`the traffic data has no client-side reports (reporter="source"), so it omits external hosts ` +
-			"and servers without a proxy. Export it with the query from --print-query")
+		return unfitTraffic(`the traffic data has no client-side reports (reporter="source"), so it omits external hosts `+
+			"and servers without a proxy", "Export it with the query from --print-query")
 	}
 	for _, partial := range tr.traffic.Partial() {
 		if !tr.force {
-			return fmt.Errorf("%s might be incomplete (%s). Export the data again, or specify --force", partial.Source, partial.Text)
+			problem := fmt.Sprintf("%s might be incomplete (%s)", partial.Source, partial.Text)
+			return unfitTraffic(problem, "Export the data again, or specify --force")
 		}
 		tr.warnf("%s might be incomplete (%s).", partial.Source, partial.Text)
 	}
@@ -123,7 +123,7 @@ func (ev *evidence) sidecarClients() (out []*client) {
 	return out
 }
 
-func (tr *trafficReview) checkCoverage(c *coverage) error {
+func (tr *trafficReview) checkCoverage(c *coverage) *unfitTrafficError {
 	summary := &TrafficSummary{Pairs: len(c.selected)}
 	tr.report.Traffic = summary
 	for pair, matched := range c.selected {
@@ -142,19 +142,20 @@ func (tr *trafficReview) checkCoverage(c *coverage) error {
 	if err != nil {
 		return err
 	}
-	remedy := ""
+	var remedies []string
 	if len(unknown) > 0 && !tr.snap.Running() {
-		remedy = ". " + supplyWorkloads
+		remedies = append(remedies, supplyWorkloads)
 	}
 	matches := slices.Contains(slices.Collect(maps.Values(c.pairs)), true) || c.hasAmbientPair || tr.CheckOnly && c.hasPassthrough
 	switch {
 	case !matches:
-		return errors.New("the traffic data does not match this mesh: it shows no traffic between the workloads and the hosts in the input" +
-			remedy)
+		return unfitTraffic("the traffic data does not match this mesh: it shows no traffic between the workloads and the hosts in the input",
+			remedies...)
 	// Cluster-wide data is fine for a repository that holds a part of the cluster, if it covers that part.
 	case len(unknown)-len(c.departed) > known && !tr.coversMostClients(known) && !tr.force:
-		return fmt.Errorf("the traffic data does not match this mesh: %d of its %d clients are not in the input (%s)%s. "+
-			"If the data is correct, specify --force", len(unknown), len(c.clients), examples(unknown), remedy)
+		problem := fmt.Sprintf("the traffic data does not match this mesh: %d of its %d clients are not in the input (%s)",
+			len(unknown), len(c.clients), examples(unknown))
+		return unfitTraffic(problem, append(remedies, "If the data is correct, specify --force")...)
 	case len(unknown) > 0 && tr.CheckOnly:
 		tr.warnf("Some clients in the traffic data are not in the input: %s. Their traffic was checked only against the Sidecars that "+
 			"probably applied. Clients whose namespace has no proxies in the input were not checked.", examples(unknown))

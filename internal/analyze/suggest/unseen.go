@@ -1,7 +1,6 @@
 package suggest
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -15,7 +14,7 @@ const supplyWorkloads = "Read the workloads from the cluster with --on live, or 
 func (r *Report) UnseenNamespaces() []string { return r.unseen }
 
 // checkUnseen names the namespaces whose workloads the manifests lack. It fails if they have none of the observed sidecars.
-func (tr *trafficReview) checkUnseen(seen *coverage, unknownClients []string) error {
+func (tr *trafficReview) checkUnseen(seen *coverage, unknownClients []string) *unfitTrafficError {
 	if tr.snap.Running() {
 		return nil
 	}
@@ -25,8 +24,8 @@ func (tr *trafficReview) checkUnseen(seen *coverage, unknownClients []string) er
 	releases := tr.unrenderedReleases()
 	isBlocked := (tr.CheckOnly || tr.AddOnly) && slices.ContainsFunc(observed, releases.has) // see blockOnHiddenClients
 	if len(observed) > 0 && !hasObservedSidecar && !isBlocked && !tr.force {
-		return fmt.Errorf("the traffic data does not match this mesh: the input has none of its sidecars, such as those in %s. %s",
-			examples(observed), supplyWorkloads)
+		return unfitTraffic("the traffic data does not match this mesh: the input has none of its sidecars, such as those in "+examples(observed),
+			supplyWorkloads)
 	}
 	unseen := observed
 	targets := tr.targetsByNamespace()
