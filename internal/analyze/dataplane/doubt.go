@@ -31,14 +31,7 @@ var doubts = map[Reason]func(*Network, *Path) Doubt{
 	DeniedByPolicy:    (*Network).identityDoubt,
 	NoHealthyUpstream: (*Network).podsDoubt,
 	NoEndpoints:       (*Network).podsDoubt,
-	NoServicePort: func(n *Network, p *Path) (d Doubt) {
-		if svc := n.Destination(p); svc != nil && svc.Placeholder() {
-			d.Placeholder = true
-			d.Text = "Service " + svc.Namespace + "/" + svc.Name + " is not in the input, and might have this port"
-			d.NextStep = SupplyBackend
-		}
-		return d
-	},
+	NoServicePort:     func(n *Network, p *Path) Doubt { return n.Destination(p).missingPortDoubt() },
 	ConfigRejected: func(*Network, *Path) Doubt {
 		return Doubt{Text: "Envoy would reject the gateway's configuration, " +
 			"although a running gateway might still use an earlier, valid configuration"}
@@ -89,6 +82,15 @@ func (s *Service) PortsDoubt() Doubt {
 		" are placeholders for a secret or missing value", NextStep: "Use --on with a cluster snapshot"}
 }
 
+// missingPortDoubt covers a request to a port that a Service, which can be nil, lacks. The ports of a placeholder are guesses.
+func (s *Service) missingPortDoubt() Doubt {
+	if s == nil || !s.Placeholder() {
+		return Doubt{}
+	}
+	text := "Service " + s.Namespace + "/" + s.Name + " is not in the input, and might have this port"
+	return Doubt{Placeholder: true, Text: text, NextStep: SupplyBackend}
+}
+
 // SupplyBackend is the next step if a placeholder stands in for a Service or its pods.
 const SupplyBackend = "Add the missing manifests with -f, download their chart with --allow-network, or use --on with a cluster snapshot"
 
@@ -130,10 +132,10 @@ func (n *Network) missingBackend(p *Path) Doubt {
 	}
 	name := svc.Namespace + "/" + svc.Name
 	switch {
+	case reason == NoCluster && svc.Port(backend.Port) == nil:
+		return svc.missingPortDoubt()
 	case svc.Placeholder():
 		return NotInInput("Service "+name, inv.Object(svc.Key()))
-	case reason == NoCluster && svc.Port(backend.Port) == nil:
-		return Doubt{}
 	case len(n.Backends(svc)) == 0 && slices.ContainsFunc(n.Mesh.Snapshot.Workloads, func(w snapshot.Workload) bool {
 		return w.Namespace == svc.Namespace && w.Replicas == 0 && snapshot.Selects(svc.Spec.Selector, w.PodLabels)
 	}) && inv.Workloads(svc.Namespace).Reason != "":
