@@ -103,6 +103,6 @@ func largest(list []result.ResourceCost, n int, total int64) []result.ResourceCo
 // printUnusedAdvice follows a table with the column UNUSED.
 func printUnusedAdvice(w *textui.Printer, a *result.Audit) {
 	if costtext.HasUnused(a) {
-		w.Text(costtext.UnusedAdvice)
+		w.Text(costtext.UnusedAdvice(a))
 	}
 }

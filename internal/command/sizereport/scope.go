@@ -108,7 +108,7 @@ func largestResources(a *result.Audit) htmlreport.Section {
 	}
 	summary := costtext.ByKind(a.Costs)
 	if costtext.HasUnused(a) {
-		summary = costtext.Services(a) + " " + costtext.UnusedAdvice + " " + summary
+		summary = costtext.Services(a) + " " + costtext.UnusedAdvice(a) + " " + summary
 	}
 	if !costtext.ScopingHelps(a.Proxies) {
 		return table.Section(summary)
