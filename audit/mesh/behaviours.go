@@ -83,6 +83,7 @@ type Behaviours struct {
 
 	GatewayAPI gatewayapi.Behaviours
 
+	OwnGatewaysOnly    bool // GWA-15: istiod ignores a Gateway API Gateway of another revision
 	BackendPolicyBelow bool // GWA-51: a DestinationRule keeps its traffic policy beside a BackendTLSPolicy's
 
 	LowercaseHosts bool // RDS-14: VirtualService hosts and service hosts match whatever their case
@@ -171,6 +172,8 @@ var behaviours = []behaviour{
 	{"FLAG-21", []Version{{1, 28, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.AlphaInference = false }},
 	{"FLAG-21", []Version{{1, 28, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.StableInference = true }},
 	{"GWA-14", []Version{{1, 29, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.StableGateways = true }},
+	{"GWA-15", []Version{{1, 24, 3, ""}}, func(b *Behaviours) { b.OwnGatewaysOnly = true }},
+	{"GWA-15", []Version{{1, 29, 5, ""}, {1, 30, 2, ""}}, func(b *Behaviours) { b.OwnGatewaysOnly = false }},
 	{"GWA-51", []Version{{1, 31, 0, ""}}, func(b *Behaviours) { b.BackendPolicyBelow = true }},
 	{"GWA-20", []Version{{1, 31, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.ListenerConflicts = true }},
 	{"GWA-22", []Version{{1, 28, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.TildeNames = true }},

@@ -60,6 +60,10 @@ func (m *Mesh) podless() []result.Idle {
 				order = append(order, cfg.MadeOf.Ref)
 			}
 			why[cfg.MadeOf.Ref] = view.withoutPods(cfg)
+			if other := m.ignoringView(cfg.MadeOf.Ref); other != nil && why[cfg.MadeOf.Ref] != "" {
+				why[cfg.MadeOf.Ref] = "the gateway pods use revision " + other.Revision + ", which ignores the Gateways of other revisions " +
+					"because it runs Istio " + other.Version.String()
+			}
 		}
 	}
 	var out []result.Idle

@@ -21,6 +21,7 @@ func (v *View) routing(snap *snapshot.Snapshot, g *gaps) []result.Idle {
 		return nil
 	}
 	made := gatewayapi.Translate(in)
+	v.dropForeignGateways(snap, made)
 	for i := range made.Gateways {
 		v.Gateways = append(v.Gateways, &made.Gateways[i])
 	}

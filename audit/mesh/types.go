@@ -83,7 +83,8 @@ type View struct {
 	// MissingClusters is the evidence that the mesh has clusters outside the input, or nil.
 	MissingClusters *result.Cause
 
-	ignoredSettings []result.Cause
+	ignoredSettings  []result.Cause
+	foreignListeners []foreignListener
 }
 
 // VirtualService is a VirtualService whose hosts, gateways and destinations
