@@ -151,6 +151,9 @@ func TestSharedMeshConfigMissing(t *testing.T) {
 	}) {
 		t.Errorf("no gap tells: %v", m.Gaps)
 	}
+	if source := m.Views[0].SettingSource(m.Snapshot, "trustDomain"); !source.IsZero() {
+		t.Errorf("a default setting comes from %v", source)
+	}
 }
 
 // Of two mesh configs istiod leaves out the one that it refuses, and goes by the

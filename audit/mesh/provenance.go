@@ -13,7 +13,7 @@ import (
 // It is zero if the field has its default value.
 func (v *View) SettingSource(snap *snapshot.Snapshot, field string) (source result.Ref) {
 	key := field[:strings.IndexAny(field+".", ".[")]
-	for _, cm := range v.configSources(snap, &gaps{}) { // later sources override earlier ones
+	for _, cm := range v.configSources(snap, newGaps()) { // later sources override earlier ones
 		var config map[string]any
 		if yaml.Unmarshal([]byte(cm.Data["mesh"]), &config) == nil && config[key] != nil {
 			source = cm.Ref()
