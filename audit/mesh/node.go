@@ -58,7 +58,7 @@ func (p *Proxy) AsNode() Node {
 	n.Metadata["LABELS"] = reported(p.Pod.Labels)
 	n.Metadata["ANNOTATIONS"] = anyMap(p.Pod.Annotations)
 	n.Metadata["PROXY_CONFIG"] = p.configJSON()
-	n.DNS = p.Metadata.DNSCapture || p.Metadata.IsTrue("ENABLE_DNS_SERVER")
+	n.DNS = p.AnswersDNS()
 	n.Ztunnel, n.Workloads = p.Kind == ZtunnelProxy, p.DiscoversWorkloads()
 	return n
 }

@@ -130,6 +130,10 @@ spec: {environmentVariables: {ISTIO_META_B: root}}
 	if gw.Kind != mesh.RouterProxy || !gw.Metadata.Unprivileged || gw.Version.String() != "1.30.1" || gw.Metadata.Interception != "REDIRECT" {
 		t.Errorf("gateway: %+v", gw)
 	}
+	// Only a sidecar's agent obeys DNS_CAPTURE (Istio pkg/istio-agent/agent.go, isDNSServerEnabled).
+	if !p.AsNode().DNS || gw.AsNode().DNS {
+		t.Errorf("name table requested by the sidecar: %t, by the gateway: %t", p.AsNode().DNS, gw.AsNode().DNS)
+	}
 	if p.Kind != mesh.SidecarProxy || p.Metadata.Interception != "TPROXY" || !p.Metadata.DNSCapture || !p.Metadata.HTTP10 ||
 		p.Domain != "a.svc.cluster.local" || p.Node != "n1" || p.Locality != "r1/z1" || p.Cluster != "Kubernetes" || p.TrustDomain != "td" {
 		t.Errorf("sidecar: %+v", p)
