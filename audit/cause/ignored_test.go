@@ -24,6 +24,43 @@ func TestOtherRevision(t *testing.T) {
 	})
 }
 
+func TestGatewayAPIOfOtherRevision(t *testing.T) {
+	const (
+		label    = " metadata.labels[istio.io/rev]: revision canary"
+		listener = "listeners: [{name: http, port: 80, protocol: HTTP}]"
+		backend  = "rules: [{backendRefs: [{name: cart, namespace: shop, port: 80}]}]"
+	)
+	canary := func(resource string) string { return meshtest.Labeled(resource, "istio.io/rev: canary") }
+	gatewayOf := func(class string) string {
+		return gatewayAPI("Gateway", "edge/public", "gatewayClassName: "+class, "addresses: [{type: Hostname, value: ingress}]", listener,
+			"allowedListeners: {namespaces: {from: All}}")
+	}
+	grant := func(from string) string {
+		return gatewayAPI("ReferenceGrant", "shop/grant", "to: [{group: '', kind: Service}]",
+			"from: [{group: gateway.networking.k8s.io, kind: HTTPRoute, namespace: "+from+"}]")
+	}
+	base := shop + gatewayOf("istio")
+	route := gatewayAPI("HTTPRoute", "edge/cart", "parentRefs: [{name: public}], hostnames: [shop.example]", backend)
+	set := gatewayAPI("ListenerSet", "edge/more", "parentRef: {name: public}", strings.Replace(listener, "80", "81", 1))
+	class := "---\n{apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {name: own, labels: {istio.io/rev: canary}}," +
+		" spec: {controllerName: istio.io/gateway-controller}}\n"
+	tls := gatewayAPI("BackendTLSPolicy", "shop/tls", "targetRefs: [{group: '', kind: Service, name: cart}]",
+		"validation: {hostname: cart.example, wellKnownCACertificates: System}")
+	checkCauses(t, func(f fixture) []result.Cause { return f.Ignored(f.proxy("ingress"), "shop.example", cartHost) }, []row{
+		{"same revision", base + route + grant("edge") + set + tls, ""},
+		{"Gateway", shop + canary(gatewayOf("istio")) + route, ""},
+		{"route", base + canary(route), "HTTPRoute cart" + label},
+		{"route for another host", base + canary(strings.Replace(route, "shop.example", "a.example", 1)), ""},
+		{"route of a ListenerSet", base + set + canary(strings.Replace(route, "name: public", "kind: ListenerSet, name: more", 1)),
+			"HTTPRoute cart" + label},
+		{"grant", base + route + canary(grant("edge")), "ReferenceGrant grant" + label},
+		{"grant for other routes", base + route + canary(grant("front")), ""},
+		{"ListenerSet", base + canary(set), "ListenerSet more" + label},
+		{"BackendTLSPolicy", base + canary(tls), "BackendTLSPolicy tls" + label},
+		{"GatewayClass", shop + gatewayOf("own") + class, "GatewayClass own" + label},
+	})
+}
+
 // Among resources of the same age, istiod prefers the first name.
 func TestShadowed(t *testing.T) {
 	two := func(kind, spec, second string) string {

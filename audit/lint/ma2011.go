@@ -5,8 +5,13 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/utils/ptr"
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/shared/yamltext"
 )
 
@@ -30,7 +35,7 @@ var configOfNoRevision = &Rule{
 		for _, table := range p.Mesh.Snapshot.Tables() {
 			for m := range table.All() {
 				label := m.Labels["istio.io/rev"]
-				if label == "" || !slices.Contains(revisionKinds, m.Kind) || slices.Contains(revisions, label) {
+				if label == "" || slices.Contains(revisions, label) || !p.isFilteredByRevision(m) {
 					continue
 				}
 				if !found {
@@ -51,6 +56,45 @@ var configOfNoRevision = &Rule{
 			}
 		}
 	},
+}
+
+// isFilteredByRevision reports whether a resource is written for Istio, and only the istiod that its label names reads it.
+// The label of a Gateway API Gateway can also name a tag (GWA-15).
+func (p *Pass) isFilteredByRevision(m *snapshot.Meta) bool {
+	o := snapshot.Find(p.Mesh.Snapshot.Routing, m.Key())
+	if o == nil || len(p.Mesh.Views) == 0 {
+		return slices.Contains(revisionKinds, m.Kind)
+	}
+	view := p.Mesh.Views[0]
+	switch spec := o.Spec.(type) {
+	case *gatewayv1.GatewayClassSpec: // istiod falls back to its built-in class of the same name
+		return strings.HasPrefix(string(spec.ControllerName), "istio.io/") && view.Flags.GatewayAPI.BuiltIn(o.Name) == ""
+	case *gatewayv1.ListenerSetSpec:
+		return extendsIstioGateway(view, o)
+	case *gatewayv1.ReferenceGrantSpec, *gatewayv1.BackendTLSPolicySpec:
+		return slices.ContainsFunc(p.Mesh.Snapshot.Routing, func(other snapshot.Routing) bool {
+			return dataplane.IsIstioGateway(view, &other) || len(dataplane.IstioParents(view, &other)) > 0
+		})
+	}
+	return len(dataplane.IstioParents(view, o)) > 0 || slices.ContainsFunc(dataplane.ParentsOf(o), func(ref gatewayv1.ParentReference) bool {
+		namespace := string(ptr.Deref(ref.Namespace, gatewayv1.Namespace(o.Namespace)))
+		key := snapshot.Key{Kind: string(ptr.Deref(ref.Kind, "")), Namespace: namespace, Name: string(ref.Name)}
+		return extendsIstioGateway(view, snapshot.Find(p.Mesh.Snapshot.Routing, key))
+	})
+}
+
+// extendsIstioGateway reports whether a resource, which can be nil, is a ListenerSet of one of Istio's Gateways.
+func extendsIstioGateway(view *mesh.View, o *snapshot.Routing) bool {
+	if o == nil {
+		return false
+	}
+	set, isSet := o.Spec.(*gatewayv1.ListenerSetSpec)
+	if !isSet {
+		return false
+	}
+	namespace := string(ptr.Deref(set.ParentRef.Namespace, gatewayv1.Namespace(o.Namespace)))
+	key := snapshot.Key{Kind: snapshot.GatewayKind, Namespace: namespace, Name: string(set.ParentRef.Name)}
+	return dataplane.IsIstioGateway(view, snapshot.Find(view.Home.Snapshot.Routing, key))
 }
 
 // meantBy is the name that may be meant by one that there is not: the only one, or one that
