@@ -162,7 +162,9 @@ func (r Request) IsDirect() bool {
 		}
 		isNamedHost := svc.Host == cmp.Or(r.Destination.Pattern, ServiceHost(r.Host)) && path.Backend().Port == r.Request.Port
 		hasOwnEndpoints := svc.Entry != nil && (len(svc.Entry.Spec.GetEndpoints()) > 0 || svc.Entry.Spec.GetWorkloadSelector() != nil)
-		if !isNamedHost || hasOwnEndpoints || path.Backend().Subset != "" {
+		// Headless Services with the same addresses share listeners. Whichever one owns a listener, it forwards to the dialed address.
+		keepsAddress := svc.Kubernetes && svc.Headless() && last.Destination == own.Flow.Destination
+		if !isNamedHost && !keepsAddress || hasOwnEndpoints || path.Backend().Subset != "" {
 			return false
 		}
 	}
