@@ -15,8 +15,10 @@ func (t *target) isCanary() bool {
 	if !t.hasSelector() {
 		return false
 	}
+	permanentName := sidecarName(t.applied.Spec.GetWorkloadSelector().GetLabels(), t.clients)
 	isNamedAfter := func(c *client) bool { return c.name == t.applied.Name }
-	return strings.Contains("-"+t.applied.Name, canarySuffix) && !slices.ContainsFunc(t.clients, isNamedAfter)
+	isPermanent := t.applied.Name == permanentName || slices.ContainsFunc(t.clients, isNamedAfter)
+	return strings.Contains("-"+t.applied.Name, canarySuffix) && !isPermanent
 }
 
 // handDownCanaries gives the hosts of a namespace's canary Sidecars to the Sidecar that applies after they are deleted.

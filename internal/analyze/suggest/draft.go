@@ -268,7 +268,7 @@ func (dr *drafter) canary() ([]*draft, error) {
 			required, listsOwn = d.needs, true
 		}
 	}
-	return []*draft{dr.workloadDraft(t, &application{c.name + canarySuffix, selector, []*client{c}}, required, listsOwn)}, nil
+	return []*draft{dr.workloadDraft(t, &application{selector, []*client{c}}, canarySuffix, required, listsOwn)}, nil
 }
 
 // selectorFor finds labels that select all pods of the client and no other workload, or nil.

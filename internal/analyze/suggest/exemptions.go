@@ -19,7 +19,7 @@ func importsKept(clients []*client) string {
 func (dr *drafter) exemptions(t *target, applications []*application) (out []*draft) {
 	needsOne := func(c *client) bool { return c.keepsImports != "" && (c.forwarder != "" || !t.ownsSidecar()) }
 	add := func(a *application) {
-		d := dr.workloadDraft(t, a, dr.needsOf(t, a.clients), false)
+		d := dr.workloadDraft(t, a, "", dr.needsOf(t, a.clients), false)
 		d.addOnly = true
 		dr.writeHosts(d)
 		out = append(out, d)
@@ -34,7 +34,7 @@ func (dr *drafter) exemptions(t *target, applications []*application) (out []*dr
 			continue
 		}
 		if selector := dr.selectorFor(c); selector != nil {
-			add(&application{c.name, selector, []*client{c}})
+			add(&application{selector, []*client{c}})
 		}
 	}
 	return out

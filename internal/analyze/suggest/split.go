@@ -15,7 +15,6 @@ import (
 
 // application is a set of workloads, such as the versions of a service, that one workloadSelector selects.
 type application struct {
-	name     string
 	selector map[string]string
 	clients  []*client
 }
@@ -55,7 +54,7 @@ func (dr *drafter) applications(t *target) (out []*application) {
 		if selector := c.selector; selector != nil && !dr.inseparable[c] && !isVersioned(selector) {
 			key := labels.Set(selector).String()
 			if bySelector[key] == nil {
-				bySelector[key] = &application{name: c.name, selector: selector}
+				bySelector[key] = &application{selector: selector}
 			}
 			bySelector[key].clients = append(bySelector[key].clients, c)
 		}
@@ -135,7 +134,7 @@ func (dr *drafter) split(t *target) []*draft {
 			heavy = all-shared >= minimumExclusive && 2*shared < all
 		}
 		if listed || heavy {
-			out = append(out, dr.workloadDraft(t, a, required, listed))
+			out = append(out, dr.workloadDraft(t, a, "", required, listed))
 		}
 	}
 	return out
@@ -145,10 +144,11 @@ func without(clients, removed []*client) []*client {
 	return slices.DeleteFunc(slices.Clone(clients), func(c *client) bool { return slices.Contains(removed, c) })
 }
 
-func (dr *drafter) workloadDraft(t *target, a *application, required needs, listsOwn bool) *draft {
+// workloadDraft returns a Sidecar for an application. The suffix extends its name.
+func (dr *drafter) workloadDraft(t *target, a *application, suffix string, required needs, listsOwn bool) *draft {
 	d := dr.newDraft(t, a.clients, required)
 	d.listsOwn = d.listsOwn || listsOwn
-	d.sidecar.Meta = dr.newMeta(t.namespace, a.name)
+	d.sidecar.Meta = dr.newMeta(t.namespace, sidecarName(a.selector, a.clients)+suffix)
 	dr.drafted[d.sidecar.Key()] = true
 	d.sidecar.Spec.WorkloadSelector = &networking.WorkloadSelector{Labels: a.selector}
 	dr.writeHosts(d)

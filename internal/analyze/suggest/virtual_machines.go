@@ -8,8 +8,11 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 )
+
+const virtualMachineKind = "vm"
 
 // virtualMachines returns a proxy for each WorkloadGroup, and for each other WorkloadEntry that runs one. A namespace's Sidecar
 // applies to them too, but Prometheus's Kubernetes discovery does not scrape them.
@@ -35,7 +38,7 @@ func (b *baseline) virtualMachines() (proxies []*mesh.Proxy) {
 		})
 		if model := sidecars[meta.Namespace]; model != nil && !isMember {
 			proxy := dependency.NewStandIn(model, dependency.Client{Namespace: meta.Namespace, Name: meta.Name}, labels)
-			proxy.Workload = "vm/" + meta.Name
+			proxy.Workload = virtualMachineKind + "/" + meta.Name
 			proxies = append(proxies, proxy)
 		}
 	}
@@ -52,4 +55,20 @@ func (b *baseline) virtualMachines() (proxies []*mesh.Proxy) {
 		}
 	}
 	return proxies
+}
+
+// addVirtualMachines lets the virtual machines send requests in a network, which can be that of a changed mesh.
+func (ev *evidence) addVirtualMachines(network *dataplane.Network) {
+	for _, c := range ev.sidecarClients() {
+		if c.kind != virtualMachineKind {
+			continue
+		}
+		vm := c.samples[0]
+		isNeighbor := func(p *mesh.Proxy) bool { return p.Kind == mesh.SidecarProxy && p.Namespace == c.namespace }
+		for _, view := range ev.viewsIn(network.Mesh) {
+			if i := slices.IndexFunc(view.Proxies, isNeighbor); i >= 0 && view.Revision == vm.View.Revision {
+				network.AddStandIn(dependency.NewStandIn(view.Proxies[i], dependency.Client{Namespace: c.namespace, Name: c.name}, vm.Pod.Labels))
+			}
+		}
+	}
 }
