@@ -300,6 +300,8 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 	bar := g.newProgress()
 	f.Progressf = bar.printf
 	f.NoHostNames = f.output != "json" && f.output != "html"
+	f.Annotate = g.withConnection("kubectl annotate")
+	f.Incomplete = result.LeftOut(in.Diagnostics)
 	r, err := suggest.Run(cmd.Context(), in.Snapshot, f.Options)
 	bar.done()
 	if err := cmd.Context().Err(); err != nil {

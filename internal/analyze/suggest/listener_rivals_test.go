@@ -45,7 +45,7 @@ func TestExportToIncludesListenerRivals(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			mesh := baseMesh() + meshConfig("{}") + listedService("ops/kubelet", 10250, 1, 40) + c.others
+			mesh := baseMesh() + meshConfig(registryOnlyConfig) + listedService("ops/kubelet", 10250, 1, 40) + c.others
 			snap, o := prepare(t, mesh, webToA+c.traffic, Options{})
 			r, err := Run(t.Context(), snap, o)
 			if err != nil {

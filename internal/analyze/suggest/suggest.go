@@ -38,6 +38,10 @@ type Options struct {
 	Destination *Destination
 	// Secrets are the values that the manifests must not contain.
 	Secrets delivery.Secrets
+	// Annotate is "kubectl annotate" with the user's connection flags. It can be empty.
+	Annotate string
+	// Incomplete is true if some manifests could not be read.
+	Incomplete bool
 
 	Per          Level
 	Namespace    string // propose for this namespace only

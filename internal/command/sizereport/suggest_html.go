@@ -56,11 +56,24 @@ func SuggestHTML(w io.Writer, r *suggest.Report, command Commands, input string)
 		unused.Add(htmlreport.Text(u.Sidecar.Namespace+"/"+u.Sidecar.Name), htmlreport.Text(strings.Join(u.Hosts, ", ")))
 	}
 	page.Add(blocking, htmlreport.Section{Title: "Missing hosts", Findings: missingFindings(r)}, withAmbientRow(ranking, r.Ambient),
-		keptSection(r), levelSection(r), proposals, risks,
-		htmlreport.Section{Title: notesHeading, Findings: noteFindings(r)}, unused.Section(""), skipped.Section(""),
+		hidingSection(r), keptSection(r), levelSection(r), proposals, risks,
+		htmlreport.Section{Title: notesHeading, Findings: noteFindings(r.Notes)}, unused.Section(""), skipped.Section(""),
 		visibility(titles, meshes...), htmlreport.SizeChanges(sizeChanges(before.Audit, after.Audit)), next, limitations)
 	page.OmitEmptyColumns()
 	return page.Write(w)
+}
+
+func hidingSection(r *suggest.Report) htmlreport.Section {
+	n := hidingNote(r)
+	if n == nil {
+		return htmlreport.Section{}
+	}
+	notes := []textui.Note{{Label: "run", Code: strings.Join(n.Commands, "\n")}}
+	for _, step := range n.StepsWithoutCommand() {
+		notes = append(notes, textui.Note{Label: "change", Text: step})
+	}
+	notes = append(notes, textui.Note{Label: "risk", Text: n.Risk})
+	return htmlreport.Section{Title: "Unused Services", Findings: []textui.Finding{{Headline: hidingHeading(n), Notes: notes}}}
 }
 
 // riskAlert counts the omitted hosts to which a request would fail.

@@ -175,9 +175,27 @@ func missingFindings(r *suggest.Report) []textui.Finding {
 	return out
 }
 
-func noteFindings(r *suggest.Report) []textui.Finding {
+// hidingNote returns the change that hides unused Services, or nil.
+func hidingNote(r *suggest.Report) *suggest.Note {
+	for i := range r.Notes {
+		if r.Notes[i].HidesUnused() {
+			return &r.Notes[i]
+		}
+	}
+	return nil
+}
+
+func hidingHeading(n *suggest.Note) string {
+	return n.Title + " (calls from sidecars still arrive, as passthrough)"
+}
+
+// noteFindings omits the change that hides unused Services, which has its own section.
+func noteFindings(changes []suggest.Note) []textui.Finding {
 	var out []textui.Finding
-	for _, n := range r.Notes {
+	for _, n := range changes {
+		if n.HidesUnused() {
+			continue
+		}
 		var notes []textui.Note
 		for _, step := range n.Steps {
 			notes = append(notes, textui.Note{Label: "change", Text: step})
