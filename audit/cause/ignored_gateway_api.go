@@ -69,7 +69,8 @@ func routesAny(p *mesh.Proxy, route *snapshot.Routing, hosts []string) bool {
 	hasHost := len(names) == 0 || slices.ContainsFunc(hosts, func(host string) bool { return servesHost(names, host) })
 	isOnListenerSet := slices.ContainsFunc(dataplane.ParentsOf(route), func(ref gw.ParentReference) bool {
 		namespace := string(ptr.Deref(ref.Namespace, gw.Namespace(route.Namespace)))
-		return ptr.Deref(ref.Kind, "") == "ListenerSet" && configures(p, snapshot.Key{Kind: "ListenerSet", Namespace: namespace, Name: string(ref.Name)})
+		parent := snapshot.Key{Kind: string(ptr.Deref(ref.Kind, "")), Namespace: namespace, Name: string(ref.Name)}
+		return parent.Kind == "ListenerSet" && configures(p, parent)
 	})
 	return hasHost && isOnListenerSet || slices.ContainsFunc(dataplane.IstioParents(p.View, route), func(parent snapshot.Key) bool {
 		if parent.Kind == "Service" {

@@ -27,7 +27,7 @@ func (x *explainer) unbound(r *follow.Round) []result.Cause {
 	p, host := r.Proxy, x.target.virtualHost()
 	bound := x.causes.BoundGateways(p)
 	if len(bound) == 0 {
-		return []result.Cause{{Text: "no Gateway selects " + p.Namespace + "/" + p.Name}}
+		return x.noGateway(p)
 	}
 	out := x.idleRoutes(p, host)
 	if made := x.noMatch(r); len(made) > 0 && made[0].Object.Kind != "VirtualService" {
@@ -91,6 +91,14 @@ func (x *explainer) unbound(r *follow.Round) []result.Cause {
 		})
 	}
 	return out
+}
+
+// noGateway returns the causes for a gateway pod that no Gateway configures.
+func (x *explainer) noGateway(p *mesh.Proxy) []result.Cause {
+	if len(p.ForeignGateways()) > 0 {
+		return x.causes.Ignored(p)
+	}
+	return []result.Cause{{Text: "no Gateway selects " + p.Namespace + "/" + p.Name}}
 }
 
 // withRejectingGateway adds the Gateway to the causes about a VirtualService's hosts, if no server on the port accepts those hosts.
@@ -246,7 +254,7 @@ func (x *explainer) notListening(p *mesh.Proxy, asked, port int) []result.Cause 
 			Text: fmt.Sprintf("the Gateways on this proxy (%s) have no server on port %d", written(p.View, bound), asked),
 		})
 	} else if len(out) == 0 {
-		out = append(out, result.Cause{Text: "no Gateway selects " + p.Namespace + "/" + p.Name})
+		out = x.noGateway(p)
 	}
 	return out
 }
