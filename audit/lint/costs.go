@@ -16,8 +16,9 @@ const (
 )
 
 // costs reports that so many bytes of a group's connections are worth a finding.
-func (p *Pass) costs(g *result.Group, bytes int64) bool {
-	return bytes > 0 && bytes*leastShare >= g.Bytes.Total && (p.smallCosts || bytes >= leastCost)
+// The minimum size applies to total, which includes the related costs.
+func (p *Pass) costs(g *result.Group, bytes, total int64) bool {
+	return bytes > 0 && bytes*leastShare >= g.Bytes.Total && (p.smallCosts || total >= leastCost)
 }
 
 // cost is what something takes of the connections of some groups.
@@ -56,18 +57,24 @@ func (p *Pass) weighTypes(view *mesh.View, kind string, types []string, of func(
 	})
 }
 
-// weighScopes returns the sums of each scope that are worth a finding.
+// weighScopes returns the sums of each scope that are worth a finding. The sums must be of one kind, because they
+// reach the minimum size together.
 func (p *Pass) weighScopes(view *mesh.View, kind string, sumsOf func(*result.Scope) map[string]int64) map[string]*cost {
 	out := map[string]*cost{}
 	for s, at := range p.scopes() {
 		groups := p.groups[s.ID]
-		isLarge := func(g *result.Group) bool { return p.costs(g, g.Bytes.Total) }
+		isLarge := func(g *result.Group) bool { return p.costs(g, g.Bytes.Total, g.Bytes.Total) }
 		if at.View != view || groups[0].Kind != kind || !slices.ContainsFunc(groups, isLarge) {
 			continue
 		}
-		for key, sum := range sumsOf(s) {
+		sums := sumsOf(s)
+		var total int64
+		for _, sum := range sums {
+			total += sum
+		}
+		for key, sum := range sums {
 			for _, g := range groups {
-				if !p.costs(g, sum) {
+				if !p.costs(g, sum, total) {
 					continue
 				}
 				if out[key] == nil {

@@ -2,6 +2,7 @@ package lint
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -35,10 +36,14 @@ var namespaceUnscoped = &Rule{
 			if ns := view.Namespaces[view.RootNamespace]; ns != nil {
 				object = ns.Ref()
 			}
+			subject := "Services"
+			if slices.ContainsFunc(p.Mesh.Views, func(other *mesh.View) bool { return other.Revision != view.Revision }) {
+				subject = "In revision " + view.Revision + ", services"
+			}
 			p.Report(result.Finding{
 				Object:  object,
 				Message: "proxies without a Sidecar resource receive the services of every namespace",
-				Cause:   fmt.Sprintf("Services in other namespaces make up %s.", costs["others"]) + suggestHint,
+				Cause:   fmt.Sprintf("%s in other namespaces make up %s.", subject, costs["others"]) + suggestHint,
 			}, costs["others"].groups...)
 		}
 	},
