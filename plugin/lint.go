@@ -21,6 +21,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/decide/verdict"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
+	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 	"github.com/mesh-audit/mesh-audit/report"
@@ -251,6 +252,9 @@ func (f *lintFlags) run(ctx context.Context, g *global, o lint.Options) error {
 			finding.Commands[i] = g.withConnection(command)
 		}
 	}
+	if len(answer.LimitedRules) > 0 {
+		answer.LimitedRulesCommand = f.commandFor(answer.LimitedRules)
+	}
 	gate.NoteTemplates(answer, in.Templates)
 	result.RenameCluster("", localCluster(in.Snapshot), answer)
 	for _, gap := range answer.Gaps {
@@ -262,6 +266,13 @@ func (f *lintFlags) run(ctx context.Context, g *global, o lint.Options) error {
 		return unreadError(fmt.Errorf("cannot write the report: %w", err))
 	}
 	return exitFor(gate.Lint(answer, result.Severity(f.failOn)))
+}
+
+// commandFor returns the command that runs some rules on the same input.
+func (f *lintFlags) commandFor(rules []string) string {
+	sources := flagArguments(f.input.flags, func(name string) bool { return name == "envoy" || strings.HasPrefix(name, "prometheus") })
+	command := shell.Join(append([]string{"kubectl", "mesh-audit", "lint", "--rule", strings.Join(rules, ",")}, sources...)...)
+	return strings.TrimSpace(command + " " + inputArguments(f.input.flags))
 }
 
 func (f *lintFlags) print(ctx context.Context, g *global, l *result.Lint, in *input.Mesh) error {

@@ -29,8 +29,14 @@ func Lint(out io.Writer, l *result.Lint, o ScopeOptions) error {
 	printGaps(p, nonBlocking(l.Gaps), o.All)
 	p.Blank()
 	p.Paragraph(lintSummaryAfter(l, o.Announced))
+	if l.LimitedRulesCommand != "" {
+		p.Paragraph(runSkippedChecks)
+		p.Code("  " + l.LimitedRulesCommand)
+	}
 	return p.Err()
 }
+
+const runSkippedChecks = "To run the skipped checks, which can take minutes:"
 
 // printFindings writes the first findings of each rule, and then names the resources of the others.
 func printFindings(p *textui.Printer, findings []result.Finding, all bool) {
@@ -113,6 +119,9 @@ func lintCounts(l *result.Lint, announced bool) string {
 	add(l.Known, "finding", "findings", "already in the baseline.")
 	add(l.Filtered, "finding", "findings", "hidden by filters.")
 	add(l.NotJudged, "check was", "checks were", "inconclusive.")
+	if len(l.LimitedRules) > 0 {
+		sentences = append(sentences, strings.Join(l.LimitedRules, ", ")+" skipped some checks because the mesh is too large.")
+	}
 	add(l.Untried, "finding", "findings", "may have fixes that are not shown. "+
 		"lint suggests only fixes that it has tested, and it reached its limit on tests for this run.")
 	if l.FixCostsSkipped {

@@ -144,6 +144,9 @@ func refSource(r result.Ref) string {
 func LintMarkdown(out io.Writer, l *result.Lint) error {
 	var text strings.Builder
 	text.WriteString("### mesh-audit lint\n\n" + plain(lintSummary(l)) + "\n\n")
+	if l.LimitedRulesCommand != "" {
+		text.WriteString(plain(runSkippedChecks+" "+l.LimitedRulesCommand) + "\n\n")
+	}
 	for _, u := range unreadOf(l.Diagnostics, l.Gaps) {
 		if entry := "- **incomplete** " + plain(u.line()) + "\n"; text.Len()+len(entry) < markdownLimit/2 {
 			text.WriteString(entry)

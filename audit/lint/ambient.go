@@ -111,14 +111,17 @@ const maxClientChecks = 2_000_000
 // findClient returns another ambient workload that passes a test, preferably from the backend's namespace, or nil.
 func (p *Pass) findClient(b *hboneBackend, test func(client *dataplane.Pod) bool) *dataplane.Pod {
 	a := p.ambient()
-	others := a.pods[:min(len(a.pods), maxClientChecks/len(a.backends))]
+	others := a.pods
+	if !p.unlimited {
+		others = others[:min(len(others), maxClientChecks/len(a.backends))]
+	}
 	for _, clients := range [][]*dataplane.Pod{a.byNamespace[b.pod.Namespace], others} {
 		if i := slices.IndexFunc(clients, func(client *dataplane.Pod) bool { return client != b.pod && test(client) }); i >= 0 {
 			return clients[i]
 		}
 	}
 	if len(others) < len(a.pods) {
-		p.NotJudged(result.Ref{}, "some checks were skipped because the mesh is too large")
+		p.noteLimit()
 	}
 	return nil
 }

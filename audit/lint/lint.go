@@ -31,6 +31,8 @@ type Options struct {
 	// Assumed is the mesh with the sidecars and servers that are assumed where the input lacks workloads. It can be nil.
 	// Run adds the findings that only this mesh has, marked as Assumed.
 	Assumed *snapshot.Snapshot
+	// Unlimited runs every check, however large the mesh is. Otherwise, Lint.LimitedRules lists the rules that skipped some.
+	Unlimited bool
 	// FixesPerRule makes Run look for the fixes of only the first findings of each rule. 0 means all findings.
 	FixesPerRule int
 	// FixCost compares a fixed mesh with the original, for Fix.Cost. It can be nil. Only Run calls it, and only on a small mesh.
@@ -85,6 +87,7 @@ func Run(snap *snapshot.Snapshot, o Options) (*result.Lint, error) {
 // addFindings adds the findings that the baseline and the filter do not hide, with their fixes, and counts the others.
 func (p *Pass) addFindings(out *result.Lint, findings, accepted []*finding, o Options) error {
 	out.Silenced += len(accepted)
+	p.addLimitedRules(out)
 	addFingerprints(p.Mesh.Snapshot, withDuplicates(findings))
 	if o.Known != nil {
 		all := len(findings)
@@ -160,6 +163,7 @@ var separableRules = []string{"MA1009", "MA1015", "MA1016", "MA1031", "MA1070", 
 // merge adds the results of a pass that ran some of the rules.
 func (p *Pass) merge(other *Pass, rules []*Rule) {
 	p.findings = append(p.findings, other.findings...)
+	p.limited = append(p.limited, other.limited...)
 	position := func(u result.Unjudged) int {
 		return slices.IndexFunc(rules, func(r *Rule) bool { return r.ID == u.Rule })
 	}
@@ -167,7 +171,11 @@ func (p *Pass) merge(other *Pass, rules []*Rule) {
 	slices.SortStableFunc(all, func(x, y result.Unjudged) int { return position(x) - position(y) })
 	p.notJudged = nil
 	for _, u := range all {
-		p.addUnjudged(u)
+		if u.Object.IsZero() && slices.Contains(p.limited, u.Rule) { // each of these rules has its own notice
+			p.notJudged = append(p.notJudged, u)
+		} else {
+			p.addUnjudged(u)
+		}
 	}
 }
 

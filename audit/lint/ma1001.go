@@ -31,8 +31,15 @@ var providerClusterMissing = &Rule{
 
 // withoutTracer looks for scopes whose listeners name a tracer's cluster that they lack.
 func (p *Pass) withoutTracer(view *mesh.View, provider, cluster string) {
+	needsCluster := func(c *dataplane.Callout) bool {
+		return c.Cluster == cluster && c.Effect == dataplane.ListenersRejected
+	}
 	for s, at := range p.scopes() {
-		if at.View != view || named(s.Resources.CDS, cluster) != nil || !p.ask(view) || !p.listenersName(s, at, cluster) {
+		if at.View != view || named(s.Resources.CDS, cluster) != nil {
+			continue
+		}
+		usesProvider := slices.ContainsFunc(p.Ways.Network().Callouts().Of(at), needsCluster)
+		if !usesProvider || !p.ask(view) || !p.listenersName(s, at, cluster) {
 			continue
 		}
 		f := result.Finding{Object: s.By, Field: "spec.egress", Symptom: "connection refused"}

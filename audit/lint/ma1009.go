@@ -104,79 +104,40 @@ func excludedPortCause(server *mesh.Proxy, port int) string {
 func (p *Pass) mismatches(view *mesh.View, setting map[string]*destinationRule, past map[string]bool) {
 	found := map[result.Ref]*mismatch{}
 	var order []*mismatch
-	type way struct {
-		cluster string
-		rule    *destinationRule
+	checks := newHandshakeChecks(p)
+	add := func(m *mismatch, host string) *mismatch {
+		of := m.object(p)
+		if found[of] == nil {
+			found[of] = m
+			order = append(order, m)
+		}
+		found[of].addHost(view, host, m.rule)
+		return found[of]
 	}
-	judged := map[way]int{}               // calls
-	failed := map[way]map[*mismatch]int{} // in how many judged scopes, counted from the first
-scopes:
 	for s, callers := range p.callers() {
 		at := p.Proxy(callers[0])
 		if at.View != view {
 			continue
 		}
+		client := handshakeClient{at.Kind, at.Cluster, at.Network, p.redirected(callers[0])}
 		for _, r := range s.Resources.CDS {
-			if len(r.Parts) == 0 || len(past) == 0 && (r.Parts[0].Rule == nil || *r.Parts[0].Rule == "") {
+			m, isSuspect := p.tlsSuspect(view, r, setting, past)
+			if !isSuspect || !p.leadsTo(s, r.Name) {
 				continue
 			}
-			m := mismatch{}
-			if r.Parts[0].Rule != nil && setting[*r.Parts[0].Rule] != nil {
-				if m.rule = setting[*r.Parts[0].Rule]; !past[r.Name] && p.focus.skipsHandshakes(view, m.rule) {
-					continue
-				}
-				m.says = cause.TLSFor(m.rule, envoy.ParseClusterName(r.Name))
-			}
-			if m.says.ClientTLSSettings == nil {
-				m.rule = nil
-			}
-			to := way{r.Name, m.rule}
-			if m.rule == nil && !past[r.Name] || judged[to] == mostJudged && failed[to] == nil || !p.leadsTo(s, r.Name) {
+			check := checks.failure(s, at, client, r)
+			if check == nil {
 				continue
 			}
-			if judged[to] == mostJudged { // a failure in all judged scopes also holds for the others
-				for known, scopes := range failed[to] {
-					if scopes == mostJudged {
-						known.groups = append(known.groups, callers...)
-					}
+			if !check.isCurrent || check.rule != m.rule {
+				check.rule, check.isCurrent, check.mismatches = m.rule, true, nil
+				for _, failed := range p.mismatchesAt(view, r, m, check.failing, past[r.Name]) {
+					check.mismatches = append(check.mismatches, add(failed, r.Service))
 				}
-				continue
 			}
-			if !p.ask(view) {
-				break scopes
-			}
-			ends, arrive := p.handshakes(at, r.Name)
-			if arrive {
-				judged[to]++
-			}
-			if m.rule != nil { // whatever the servers are like, it is the rule's fault
-				ends = together(ends)
-			}
-			for i := range ends {
-				m := m
-				m.end = &ends[i]
-				if p.Causes.Unserved(m.end.Last()) && !p.onlyDefault(r.Name) { // the latter is MA1027
-					continue
-				}
-				if m.rule != nil && hostname.IsWildcard(m.rule.Spec.GetHost()) && !p.meant(view, r.Service, m.end, past[r.Name]) {
-					continue
-				}
-				of := m.object(p)
-				if found[of] == nil {
-					found[of] = &m
-					order = append(order, &m)
-				}
-				known := found[of]
-				if !slices.Contains(known.hosts, r.Service) {
-					known.hosts = append(known.hosts, r.Service)
-				}
-				known.own = known.own || m.rule != nil && slices.ContainsFunc(view.ServicesByHost(r.Service), func(s *mesh.Service) bool { return s.Namespace == m.rule.Namespace })
-				known.groups = append(known.groups, callers...)
-				if failed[to] == nil {
-					failed[to] = map[*mismatch]int{}
-				}
-				if failed[to][known] == judged[to]-1 {
-					failed[to][known]++
+			for _, known := range check.mismatches {
+				if n := len(known.groups); n == 0 || known.groups[n-1] != callers[len(callers)-1] {
+					known.groups = append(known.groups, callers...)
 				}
 			}
 		}
@@ -184,6 +145,49 @@ scopes:
 	for _, m := range order {
 		p.Report(m.finding(p), m.groups...)
 	}
+}
+
+// tlsSuspect reports whether a cluster has explicit TLS settings or bypasses the server's sidecar, and returns those settings.
+func (p *Pass) tlsSuspect(view *mesh.View, r *result.Resource, setting map[string]*destinationRule, past map[string]bool) (mismatch, bool) {
+	if len(r.Parts) == 0 {
+		return mismatch{}, false
+	}
+	if name := r.Parts[0].Rule; name != nil && setting[*name] != nil {
+		rule := setting[*name]
+		if !past[r.Name] && p.focus.skipsHandshakes(view, rule) {
+			return mismatch{}, false
+		}
+		if says := cause.TLSFor(rule, envoy.ParseClusterName(r.Name)); says.ClientTLSSettings != nil {
+			return mismatch{rule: rule, says: says}, true
+		}
+	}
+	return mismatch{}, past[r.Name]
+}
+
+// mismatchesAt returns a copy of a suspect for each failed handshake that this rule reports. past: pastProxy has the cluster.
+func (p *Pass) mismatchesAt(view *mesh.View, cluster *result.Resource, suspect mismatch, ends []follow.End, past bool) (out []*mismatch) {
+	if suspect.rule != nil { // whatever the servers are like, it is the rule's fault
+		ends = together(ends)
+	}
+	for i := range ends {
+		m := suspect
+		m.end = &ends[i]
+		if p.Causes.Unserved(m.end.Last()) && !p.onlyDefault(cluster.Name) { // the latter is MA1027
+			continue
+		}
+		if m.rule == nil || !hostname.IsWildcard(m.rule.Spec.GetHost()) || p.meant(view, cluster.Service, m.end, past) {
+			out = append(out, &m)
+		}
+	}
+	return out
+}
+
+func (m *mismatch) addHost(view *mesh.View, host string, rule *destinationRule) {
+	if !slices.Contains(m.hosts, host) {
+		m.hosts = append(m.hosts, host)
+	}
+	isLocal := func(s *mesh.Service) bool { return s.Namespace == rule.Namespace }
+	m.own = m.own || rule != nil && slices.ContainsFunc(view.ServicesByHost(host), isLocal)
 }
 
 // together is the worst of several ends, with the share of all; none: there is none.
@@ -338,32 +342,6 @@ func (m *mismatch) exception(tls string) []result.Fix {
 		"apiVersion: networking.istio.io/v1\nkind: DestinationRule\n"+
 			"metadata: {name: %s, namespace: %s}\nspec: {host: %s, trafficPolicy: {tls: %s}}",
 		name, namespace, m.hosts[0], yamltext.Raw(tls))}}
-}
-
-// handshakes are the ends of a call that leads to a cluster at which the server does not take its
-// TLS, or plaintext, with their shares of what comes to the cluster. arrive: some do.
-func (p *Pass) handshakes(at *mesh.Proxy, cluster string) (failing []follow.End, arrive bool) {
-	for call := range p.requestsTo(at, cluster) {
-		ends, err := p.Ways.Call(at, call)
-		if err != nil {
-			return nil, false
-		}
-		for _, end := range ends {
-			first := &end.Rounds[0].Branch
-			if first.Outcome.Cluster != cluster {
-				continue
-			}
-			arrive = arrive || len(end.Rounds) > 1
-			if end.FailsHandshake() {
-				end.Share /= first.Share
-				failing = append(failing, end)
-			}
-		}
-		if arrive || len(failing) > 0 {
-			return failing, true
-		}
-	}
-	return nil, false
 }
 
 // setsTLS reports whether a DestinationRule has TLS settings for any port or subset.

@@ -137,17 +137,8 @@ func (p *Pass) refusals(server *mesh.Proxy, t *mesh.ServiceTarget) map[string]st
 		return nil
 	}
 	out := map[string]string{}
-	for i, caller := range server.View.Proxies {
-		if len(out) == mostCallers {
-			break
-		}
-		if i > 0 && caller.Namespace == server.View.Proxies[i-1].Namespace && caller.ServiceAccount == server.View.Proxies[i-1].ServiceAccount {
-			continue
-		}
+	for _, caller := range sampleCallers(p, server, p.proxiesByIdentity(server.View), (*mesh.Proxy).Identity) {
 		identity := caller.Identity()
-		if _, asked := out[identity]; asked {
-			continue
-		}
 		end := envoy.Follow(calls.Call{
 			Via: calls.Inbound, Source: netip.AddrPortFrom(follow.Address(caller.IPs), 40000), Destination: netip.AddrPortFrom(follow.Address(server.IPs), uint16(port)),
 			TLS: []calls.TLS{{ALPN: calls.IstioALPN(calls.TCP), Certificate: true, Identity: identity}},
@@ -160,6 +151,3 @@ func (p *Pass) refusals(server *mesh.Proxy, t *mesh.ServiceTarget) map[string]st
 	}
 	return out
 }
-
-// mostCallers is how many identities are tried at a port.
-const mostCallers = 100

@@ -24,15 +24,18 @@ var requestsToTLSPort = &Rule{
 				continue
 			}
 			c := envoy.ParseClusterName(t.cluster)
-			for i, l := range t.requests {
-				if i == mostJudged {
-					break
-				}
+			reported := map[tlsPortClient]*finding{}
+			for _, l := range t.requests {
+				view := p.Proxy(p.groups[l.scope.ID][0]).View
+				client := tlsPortClient{view, l.by, ruleOf(l.scope, t.cluster)}
 				if tls, known := p.opens(l.scope, t.cluster); tls || !known {
 					continue
 				}
+				if known := reported[client]; known != nil {
+					p.Report(known.Finding, p.groups[l.scope.ID]...)
+					continue
+				}
 				to := p.destinationOf(&deadEnd{ClusterName: c, route: l.by})
-				view := p.Proxy(p.groups[l.scope.ID][0]).View
 				f := result.Finding{
 					Object: to.object, Field: to.field, Symptom: "HTTP 400, or a closed connection (response flag UC)",
 					Fix:     p.declareHTTP(view, t.service, c.Port),
@@ -47,10 +50,17 @@ var requestsToTLSPort = &Rule{
 				} else {
 					f.Fix = append(f.Fix, p.openTLS(l.scope, t.cluster)...)
 				}
-				p.Report(f, p.groups[l.scope.ID]...)
+				reported[client] = p.Report(f, p.groups[l.scope.ID]...)
 			}
 		}
 	},
+}
+
+// tlsPortClient is equal for the scopes that get the same finding about a port.
+type tlsPortClient struct {
+	view  *mesh.View
+	route result.Ref
+	rule  string
 }
 
 // declareHTTP is an edit of a Service's port whose pods call theirs a port for HTTP; none if they do not.

@@ -13,6 +13,7 @@ var envoyRejectsConfig = &Rule{
 	Needs: []string{"EnvoyFilter", "VirtualService", "Gateway"},
 	Run: func(p *Pass) {
 		search := rejected.NewSearch(p.Ways.Network(), p.Audit, func() *cause.Finder { return p.Causes })
+		search.Budget.Unlimited = p.unlimited
 		for _, proxy := range search.Proxies {
 			found, _ := search.Check(proxy)
 			for _, f := range found {
@@ -20,7 +21,7 @@ var envoyRejectsConfig = &Rule{
 			}
 		}
 		if search.Limited {
-			p.NotJudged(result.Ref{}, rejected.LimitReached)
+			p.noteLimit()
 		}
 	},
 }

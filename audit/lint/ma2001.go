@@ -206,7 +206,9 @@ func (p *Pass) notRouted(view *mesh.View, vs *mesh.VirtualService) *result.Reaso
 	why, known := p.unrouted[vs]
 	if !known {
 		why = p.whyNotRouted(view, vs)
-		p.unrouted[vs] = why
+		if why != nil || !p.reachedLimit() { // otherwise the next rule tries again
+			p.unrouted[vs] = why
+		}
 	}
 	return why
 }

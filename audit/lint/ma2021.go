@@ -51,7 +51,7 @@ type patchUse struct {
 // patchUses builds proxy configurations until each patch has matched once.
 func (p *Pass) patchUses() map[patchID]*patchUse {
 	uses := map[patchID]*patchUse{}
-	var budget rejected.BuildBudget
+	budget := rejected.BuildBudget{Unlimited: p.unlimited}
 	// A builder patches a resource that scopes share only once, so the matches of all scopes are collected.
 	builders, matched := map[*mesh.View]*xds.Builder{}, map[*configPatch]bool{}
 	addMatches := func(proxy *mesh.Proxy, inbound bool) {
@@ -71,7 +71,7 @@ func (p *Pass) patchUses() map[patchID]*patchUse {
 					continue
 				}
 				open := openPatches(uses, proxy, inbound)
-				built := len(open) > 0 && budget.Spend(proxy, s, inbound)
+				built := len(open) > 0 && budget.Spend(fmt.Sprintln(proxy.Version, dataplane.EnvoyFiltersOf(proxy)), proxy, s, inbound)
 				if built {
 					addMatches(proxy, inbound)
 				}
@@ -150,6 +150,9 @@ func (p *Pass) reportUnmatched(filter result.Ref, index int, use *patchUse) {
 		f.Cause = "The patch refers to filter " + name +
 			", but that filter is not in any matching filter chain when istiod applies the patch."
 		certain = certain || match.GetListener().GetPortNumber() == 0 && !strings.HasPrefix(name, "envoy.filters.")
+	}
+	if use.skipped && certain {
+		p.noteLimit()
 	}
 	if use.skipped || !certain {
 		p.NotJudged(filter, "EnvoyFilter patch %s matches nothing in the analyzed proxies, "+

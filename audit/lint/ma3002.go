@@ -40,7 +40,7 @@ var listenerConflict = &Rule{
 // capturingHost returns the host that receives a group's connections to another host, or "" if no trace shows one.
 func (p *Pass) capturingHost(host string, g *result.Group) string {
 	client := p.Proxy(g)
-	if svc := p.Causes.Service(client, host); svc != nil && p.ask(client.View) {
+	if svc := p.Causes.Service(client, host); svc != nil && p.mayTrace() {
 		for _, port := range svc.Ports {
 			for _, e := range p.trace(&probe{Request: dataplane.Request{
 				Source: p.Ways.Network().PodOf(client).Source(), Scheme: dataplane.SchemeOf(port.Protocol), Host: host, Port: port.Number,

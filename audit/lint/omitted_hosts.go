@@ -78,7 +78,7 @@ func (p *Pass) omission(g *result.Group, host string) result.Finding {
 	}
 	proxy := p.Proxy(g)
 	found := follow.Named(proxy, host)
-	if len(found) == 0 || len(found[0].Ports) == 0 || !p.ask(proxy.View) {
+	if len(found) == 0 || len(found[0].Ports) == 0 || !p.mayTrace() {
 		return f
 	}
 	svc := found[0]
@@ -89,6 +89,9 @@ func (p *Pass) omission(g *result.Group, host string) result.Finding {
 		f.Symptom = symptom(follow.Worst(end).Outcome)
 	} else if !p.leadsToHost(p.Audit.ScopeByID(g.Scope), svc.Host) {
 		f.Symptom = "requests pass through without mTLS or routing rules"
+	}
+	if !p.ask(proxy.View) {
+		return f
 	}
 	if causes := p.Causes.TurnedAway(proxy, svc.Host); len(causes) > 0 && causes[0].Object.Kind == "Sidecar" {
 		f.Object, f.Field = causes[0].Object, causes[0].Field

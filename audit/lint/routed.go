@@ -232,19 +232,3 @@ func firstAgainst(turned []scope.Exclusion, is func(*result.Reason) bool) *resul
 	}
 	return &turned[i].Reason
 }
-
-// ask reports that another proxy's config may be made.
-func (p *Pass) ask(view *mesh.View) bool {
-	p.asked++
-	may := p.asked <= max(leastAsked, servicesAsked/max(1, len(view.Services)))
-	if !may {
-		p.NotJudged(result.Ref{}, "some checks were skipped because the mesh is too large")
-	}
-	return may
-}
-
-// So many services are looked at for that, and so many proxies at least.
-const (
-	servicesAsked = 1_000_000
-	leastAsked    = 20
-)

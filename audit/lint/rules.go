@@ -27,6 +27,10 @@ type unusedRule struct {
 func (p *Pass) unusedRules() []unusedRule {
 	if p.unused == nil {
 		p.unused = p.findUnused()
+		p.someUnused = p.reachedLimit()
+	}
+	if p.someUnused {
+		p.noteLimit()
 	}
 	return p.unused
 }

@@ -66,8 +66,10 @@ func guardedPorts(proxy *mesh.Proxy, policy *authorizationPolicy) (out []mesh.Se
 
 // waypointRefusals is like refusals, for connections from ambient workloads through a waypoint.
 func (p *Pass) waypointRefusals(waypoint *mesh.Proxy, t *mesh.ServiceTarget) map[string]string {
-	out, clients := map[string]string{}, slices.Concat(p.ambient().byNamespace[t.Service.Namespace], p.ambient().pods)
-	for _, client := range clients[:min(len(clients), mostCallers)] {
+	out := map[string]string{}
+	local := p.ambient().byNamespace[t.Service.Namespace]
+	others := sampleCallers(p, waypoint, p.ambient().pods, (*dataplane.Pod).Identity)
+	for _, client := range slices.Concat(local[:min(len(local), mostCallers)], others) {
 		call := tunneled(client, dataplane.FirstAddress(waypoint.IPs), virtualAddress(waypoint, t.Service, t.Port.Number))
 		out[client.Identity()] = p.Ways.Client(waypoint).Follow(call).Worst().Outcome.Details
 	}

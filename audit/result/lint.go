@@ -21,6 +21,10 @@ type Lint struct {
 	Filtered    int          `json:"filtered,omitempty"` // number of findings hidden by -n, -l or --filter-namespace
 	// True if the mesh is too large to check which requests each fix breaks, so the fixes have no cost.
 	FixCostsSkipped bool `json:"fixCostsSkipped,omitempty"`
+	// The IDs of the rules that skipped some checks because the mesh is too large.
+	LimitedRules []string `json:"limitedRules,omitempty"`
+	// The command that runs only those rules, with all their checks.
+	LimitedRulesCommand string `json:"limitedRulesCommand,omitempty"`
 	// The kubeconfig context, if a live cluster was read.
 	Context string `json:"context,omitempty"`
 }

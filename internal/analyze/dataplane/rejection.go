@@ -199,11 +199,25 @@ func meshRisk(view *mesh.View) Risk {
 	partialWildcard := func(svc *mesh.Service) bool { return len(svc.Host) > 1 && svc.Host[0] == '*' && svc.Host[1] != '.' }
 	return Risk{
 		Listeners: slices.ContainsFunc(view.Services, partialWildcard),
-		Routes: slices.ContainsFunc(view.VirtualServices, func(vs *mesh.VirtualService) bool {
-			return slices.ContainsFunc(vs.Spec.GetHttp(), func(route *networking.HTTPRoute) bool { return RouteProblem(route) != nil })
-		}),
-		Clusters: slices.ContainsFunc(view.DestinationRules, setsHashTable) || tlsDefaultsProblem(view) != nil,
+		Routes:    slices.ContainsFunc(view.VirtualServices, hasRouteProblem),
+		Clusters:  slices.ContainsFunc(view.DestinationRules, setsHashTable) || tlsDefaultsProblem(view) != nil,
 	}
+}
+
+func hasRouteProblem(vs *mesh.VirtualService) bool {
+	return slices.ContainsFunc(vs.Spec.GetHttp(), func(route *networking.HTTPRoute) bool { return RouteProblem(route) != nil })
+}
+
+// RiskyNamespaces returns the namespaces that have a route or a DestinationRule which Envoy might reject.
+func RiskyNamespaces(view *mesh.View) map[string]bool {
+	namespaces := map[string]bool{}
+	for _, vs := range view.VirtualServices {
+		namespaces[vs.Namespace] = namespaces[vs.Namespace] || hasRouteProblem(vs)
+	}
+	for _, rule := range view.DestinationRules {
+		namespaces[rule.Namespace] = namespaces[rule.Namespace] || setsHashTable(rule)
+	}
+	return namespaces
 }
 
 // RequiredCollector returns the service of a tracing provider without which Envoy rejects listeners, or "".

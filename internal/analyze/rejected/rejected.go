@@ -27,11 +27,12 @@ const (
 type Search struct {
 	Proxies []Proxy // one of each group of the audit
 	Limited bool    // some check was skipped
+	Budget  BuildBudget
 
 	network *dataplane.Network
 	audit   *result.Audit
 	finder  func() *cause.Finder
-	budget  BuildBudget
+	risky   map[*mesh.View]map[string]bool // see dataplane.RiskyNamespaces
 	checked map[string][]result.Finding
 	causes  map[string][]result.Cause // each requires a bisection
 }
@@ -49,6 +50,7 @@ func NewSearch(network *dataplane.Network, audit *result.Audit, finder func() *c
 	for i := range audit.Groups {
 		groups[audit.Groups[i].ID] = &audit.Groups[i]
 	}
+	s.risky = map[*mesh.View]map[string]bool{}
 	for _, view := range network.Mesh.Views {
 		for _, proxy := range view.Proxies {
 			if p := audit.Find(proxy.Namespace, proxy.QualifiedName()); p != nil && groups[p.Group] != nil {
@@ -73,7 +75,7 @@ func (s *Search) Check(p Proxy) (found []result.Finding, skipped bool) {
 			key = fmt.Sprintf("%p", n.EnvoyOf(proxy, via))
 		}
 		_, checked := s.checked[key]
-		if !checked && (n.HasValidator() || s.budget.Spend(proxy, scope, via == calls.Inbound)) {
+		if !checked && (n.HasValidator() || s.Budget.Spend(s.riskProfile(proxy), proxy, scope, via == calls.Inbound)) {
 			s.checked[key], checked = s.describe(proxy, n.Rejections(n.EnvoyOf(proxy, via))), true
 		}
 		found, skipped = append(found, s.checked[key]...), skipped || !checked
@@ -144,15 +146,44 @@ func patchProfile(proxy *mesh.Proxy, s *result.Scope, inbound bool) string {
 	return fmt.Sprintln(key...)
 }
 
+// riskProfile is equal for proxies that get the same unvalidated input, and so most likely reject the same settings.
+func (s *Search) riskProfile(proxy *mesh.Proxy) string {
+	if s.risky[proxy.View] == nil {
+		s.risky[proxy.View] = dataplane.RiskyNamespaces(proxy.View)
+	}
+	namespace := ""
+	if s.risky[proxy.View][proxy.Namespace] {
+		namespace = proxy.Namespace
+	}
+	n := s.network
+	return fmt.Sprintln(namespace, proxy.Version, dataplane.EnvoyFiltersOf(proxy), n.RejectionRisk(proxy), n.InvalidSettings(proxy))
+}
+
 // BuildBudget limits how many proxy configurations one search builds.
-type BuildBudget struct{ services int }
+// The first proxies of all profiles have a budget of their own, so that repeated checks cannot hide a local fault.
+type BuildBudget struct {
+	Unlimited bool
+
+	first, repeated int // services built
+	seen            map[string]bool
+}
 
 // Spend reports whether another configuration may be built. An inbound one costs about as much as 20 outbound services.
-func (b *BuildBudget) Spend(proxy *mesh.Proxy, s *result.Scope, inbound bool) bool {
+func (b *BuildBudget) Spend(profile string, proxy *mesh.Proxy, s *result.Scope, inbound bool) bool {
 	const limit, inboundCost = 50_000, 20
-	allowed := b.services < limit || proxy.Kind == mesh.RouterProxy
-	if b.services += inboundCost; !inbound && proxy.Kind != mesh.RouterProxy {
-		b.services += len(s.Resources.CDS)
+	if b.seen == nil {
+		b.seen = map[string]bool{}
+	}
+	profile += fmt.Sprint(inbound)
+	services := &b.repeated
+	if !b.seen[profile] && b.first < limit {
+		b.seen[profile] = true
+		services = &b.first
+	}
+	allowed := b.Unlimited || *services < limit || proxy.Kind == mesh.RouterProxy
+	*services += inboundCost
+	if !inbound && proxy.Kind != mesh.RouterProxy {
+		*services += len(s.Resources.CDS)
 	}
 	return allowed
 }

@@ -30,6 +30,8 @@ func (f LintRules) Options() (o lint.Options, err error) {
 		return o, err
 	}
 	o.Rules, o.SmallCosts = []*lint.Rule{}, len(f.Rules) > 0
+	isPrefix := func(name string) bool { return lint.Find(name) == nil }
+	o.Unlimited = f.Prefix == "" && len(f.Rules) > 0 && !slices.ContainsFunc(f.Rules, isPrefix)
 	for _, r := range lint.Rules {
 		if (len(f.Rules) == 0 || chosen[r]) && !skipped[r] {
 			o.Rules = append(o.Rules, r)
