@@ -54,7 +54,7 @@ func TestJourney(t *testing.T) {
 
 // findUnusedServices relies on usualMetrics, in which nothing calls books.ledger, and the namespace reports is not scraped.
 func (j *journey) findUnusedServices() {
-	j.only(`No\s+proxy\s+is\s+known\s+to\s+use(?s:.*)might\s+use\s+any`, j.run("kubectl mesh-audit scope --prometheus auto"))
+	j.only(`Unused: +\d+ services?, (?s:.*)without\s+enough\s+data\s+might\s+use`, j.run("kubectl mesh-audit scope --prometheus auto"))
 	report := j.run("kubectl mesh-audit scope --prometheus auto --by resource --all")
 	j.only(`Service ledger/books .*% +yes `, report)
 	j.only(`Service billing/invoices .*% +- `, report)

@@ -11,7 +11,6 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/mesh-audit/mesh-audit/audit/capacity"
-	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/prometheus"
 )
 
@@ -21,6 +20,7 @@ type prometheusFlags struct {
 	target, selector, configFile string
 	context                      string // set if the server was reached through a cluster
 	isConnected                  bool   // set if the server responded
+	failsFast                    bool   // see prometheus.Options
 }
 
 func (f *prometheusFlags) add(cmd *cobra.Command, data string) {
@@ -48,6 +48,7 @@ func (f *prometheusFlags) parseSelector() (prometheus.Selector, error) {
 
 func (f *prometheusFlags) toOptions(g *global) (o prometheus.Options, err error) {
 	o.Notef = g.notef
+	o.FailFast = f.failsFast
 	o.Cluster = func() (*rest.Config, error) {
 		config, err := g.restConfig()
 		if err == nil {
@@ -108,14 +109,13 @@ func (f *prometheusFlags) use(g *global, wanted prometheus.Metrics, read func(co
 	return nil
 }
 
-func (f *prometheusFlags) measureProxies(g *global, proxies []result.Proxy) error {
-	return f.use(g, prometheus.ProxyMemoryMetrics, func(ctx context.Context, client *prometheus.Client) error {
-		measured, err := client.MeasureProxies(ctx, proxies)
-		if err == nil {
-			g.notef("note: read the memory of %d of %d proxies from %s", measured, len(proxies), client.Name)
-		}
+// proxyMemory returns nil without --prometheus.
+func (f *prometheusFlags) proxyMemory(g *global) (memory *prometheus.ProxyMemory, err error) {
+	err = f.use(g, prometheus.ProxyMemoryMetrics, func(ctx context.Context, client *prometheus.Client) (err error) {
+		memory, err = client.ProxyMemory(ctx)
 		return err
 	})
+	return memory, err
 }
 
 func (f *prometheusFlags) istiodPods(g *global) (scrapes []capacity.Scrape, err error) {

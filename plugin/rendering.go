@@ -102,10 +102,12 @@ func commandWithoutPaths(cmd *cobra.Command) string {
 
 // inputArguments returns the flags that select the mesh, for suggesting another command on the same input.
 func inputArguments(flags *pflag.FlagSet) string {
-	return shell.Join(flagArguments(flags, func(name string) bool {
-		common := []string{"filename", "recursive", "kustomize", "demo", "on", "namespace", "settings", "traffic"}
-		return slices.Contains(common, name) || sectionOf(name).input || isConnectionFlag(flags.Lookup(name))
-	})...)
+	return shell.Join(flagArguments(flags, func(name string) bool { return isInputFlag(flags, name) })...)
+}
+
+func isInputFlag(flags *pflag.FlagSet, name string) bool {
+	common := []string{"filename", "recursive", "kustomize", "demo", "on", "namespace", "settings", "traffic"}
+	return slices.Contains(common, name) || sectionOf(name).input || isConnectionFlag(flags.Lookup(name))
 }
 
 // flagArguments returns the included flags that are set, as command-line arguments.

@@ -191,7 +191,7 @@ func TestScopeColumnOfMarks(t *testing.T) {
 	input := []string{"scope", "-f", saveText(t, "mesh.yaml", mesh)}
 	traffic := "--traffic=" + saveText(t, "traffic.csv", "namespace,workload,host\nshop,web,f0.functions\nshop,web,api.team-9\n")
 	for flag, want := range map[string]string{
-		"-otext":        `(?s)use 38 services.*UNUSED +WHY\n8 Services in functions [^\n]* 7 of 8 [^\n]*\n32 other Services [^\n]* 31 of 32 `,
+		"-otext":        `(?s)Unused: +38 .*UNUSED +WHY\n8 Services in functions [^\n]* 7 of 8 [^\n]*\n32 other Services [^\n]* 31 of 32 `,
 		"--by=resource": `Service functions/f0 .*% +- .*\nService functions/f1 .*% +yes `,
 		"--by=service":  `f0\.functions.* -\nf1\.functions.* yes\n`,
 		"-ohtml":        `(?s)Unused.*7 of 8.*Unused.*yes`,
@@ -201,6 +201,22 @@ func TestScopeColumnOfMarks(t *testing.T) {
 		}
 		if _, stdout, _ := run(t, append(input, flag)...); strings.Contains(stdout, "UNUSED") || strings.Contains(stdout, "Unused") {
 			t.Errorf("%s has the column without traffic data", flag)
+		}
+	}
+}
+
+func TestResourceRowsHaveOneLine(t *testing.T) {
+	name := "shop/" + strings.Repeat("long-", 11) + "name"
+	mesh := meshtest.Namespaces("shop") + meshtest.Workload{Name: "shop/web"}.String() +
+		meshtest.Object("Service", name, "clusterIP: None, selector: {app: web}, ports: [{name: a, port: 80}, {name: b, port: 81}]")
+	file := saveText(t, "mesh.yaml", mesh)
+	for columns, want := range map[string]string{
+		"":   `(?m)^Service ` + name + ` .*% +headless, .*2 ports.*1 endpoint.*\n\S`,
+		"80": `(?m)^Service shop/long-.*-name .*% +headless.*\n\S`,
+	} {
+		t.Setenv("COLUMNS", columns)
+		if _, stdout, stderr := run(t, "scope", "-f", file, "--by", "resource"); !regexp.MustCompile(want).MatchString(stdout) {
+			t.Errorf("COLUMNS=%s: no match for %s:\n%s%s", columns, want, stdout, stderr)
 		}
 	}
 }
@@ -228,7 +244,7 @@ func TestScopeReadsTrafficFromPrometheus(t *testing.T) {
 		want          string
 		marks         bool
 	}{
-		"both":              {serve(calls, measured), "", 0, `(?s)might\s+use\s+any.*MEASURED.*suggest --demo --prometheus http`, true},
+		"both":              {serve(calls, measured), "", 0, `(?s)might\s+use\s+them.*MEASURED.*suggest --demo --prometheus http`, true},
 		"by resource":       {serve(calls, measured), "--by resource", 0, `Service shop/recommend .* yes `, true},
 		"host":              {serve(calls, unexpected), "--host payment.billing", 0, `shop/cart-v1`, false},
 		"host as argument":  {serve(calls, unexpected), "redis.data.svc.cluster.local", 0, `traffic data`, false},

@@ -2,19 +2,19 @@ package report
 
 import (
 	"cmp"
+	"fmt"
 	"io"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/report/costtext"
-	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
 const (
 	resourceRows    = 5  // in a summary
-	listRows        = 15 // of a table whose rows can take two lines
+	listRows        = 15 // of a list
 	narrowestColumn = 24 // in which text wraps
 )
 
@@ -24,14 +24,8 @@ func printHeadline(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 		w.Headline(textui.Warning, textui.Incomplete, incompleteText+".")
 	}
 	if len(a.Proxies) > 0 {
-		text := strings.TrimSpace(costtext.Headline(a.Mesh.Totals) + " " + costtext.Services(a))
-		if c := a.Costs; c != nil && c.Sidecars > 0 && !livecluster.IsUnread(a.Gaps, "Sidecar") {
-			text += " A Sidecar resource applies to " + withCommas(c.Scoped) + " of " + count(c.Sidecars, "sidecar.", "sidecars.")
-		}
-		w.Paragraph(text)
-	}
-	if text := costtext.MeasuredMemory(a.Proxies); text != "" {
-		w.Paragraph(text)
+		w.Paragraph(costtext.Headline(a.Mesh.Totals))
+		printFigures(w.Indent(), costtext.Figures(a))
 	}
 	printMemoryWarnings(w, a.Proxies...)
 	if a.Mesh.Partial != "" && !o.Announced {
@@ -39,6 +33,17 @@ func printHeadline(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 	}
 	printUncounted(w, a.Uncounted, o.All)
 	printLargeMessages(w, a.Costs)
+}
+
+// printFigures aligns the lines as kubectl describe does.
+func printFigures(w *textui.Printer, lines []textui.Note) {
+	width := 0
+	for _, line := range lines {
+		width = max(width, len(line.Label+": "))
+	}
+	for _, line := range lines {
+		w.Item(textui.Plain, fmt.Sprintf("%-*s", width, line.Label+":"), line.Text)
+	}
 }
 
 func printMemoryWarnings(w *textui.Printer, proxies ...result.Proxy) {
@@ -106,6 +111,8 @@ func ScopeByResource(out io.Writer, a *result.Audit, o ScopeOptions) error {
 	shown := min(len(c.Resources), limit(o.All, listRows))
 	table := resourceTableOf("RESOURCE", a, o)
 	table.width = o.tableWidth()
+	table.hasSingleLines = true
+	table.shortensWhy = table.width > 0 && !o.All
 	table.print(w, c.Resources[:shown])
 	printOmitted(w, len(c.Resources)-shown)
 	printUnusedAdvice(w, a)
@@ -144,18 +151,16 @@ func ScopeByNamespace(out io.Writer, a *result.Audit, o ScopeOptions) error {
 
 func finishScope(w *textui.Printer, a *result.Audit, o ScopeOptions) error {
 	printIncomplete(w, a.Diagnostics, nil, o.All)
-	printGaps(w, a.Gaps, o.All)
+	printLimitations(w, a, o.All)
 	return w.Err()
 }
 
 func printAdvice(w *textui.Printer, a *result.Audit, o ScopeOptions) {
-	if !costtext.ScopingHelps(a.Proxies) {
-		return
-	}
-	if costtext.Reducible(a) {
-		printCommand(w, "To reduce this, run:", "suggest", o)
-	} else {
-		w.Paragraph(costtext.AmbientAdvice)
+	switch advice, command := costtext.NextStep(a, o.UnfitTraffic); {
+	case command != "":
+		printCommand(w, advice, command, o)
+	case advice != "":
+		w.Paragraph(advice)
 	}
 }
 

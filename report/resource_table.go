@@ -18,6 +18,8 @@ type resourceTable struct {
 	hasUnused    bool
 	shortensName bool
 	shortensWhy  bool // instead of wrapping it
+	// hasSingleLines keeps each row on one line, even if that is too wide, so that grep finds all of it.
+	hasSingleLines bool
 }
 
 // resourceTableOf returns the table for a report on a whole mesh.
@@ -51,7 +53,11 @@ func (t resourceTable) print(w *textui.Printer, list []result.ResourceCost) {
 	if t.shortensWhy {
 		shortenWhy(rows, t.width)
 	}
-	printWrapped(w, rows, t.width)
+	if t.hasSingleLines {
+		w.Table(rows)
+	} else {
+		printWrapped(w, rows, t.width)
+	}
 }
 
 // shortenNames makes room for the last column. It shortens an ordinary name only if that column would otherwise move to a second line.

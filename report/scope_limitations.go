@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/report/costtext"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
@@ -42,7 +43,8 @@ func summarizeLimitations(w *textui.Printer, a *result.Audit, hasRecommendedOn b
 	l := limitationsOf(a.Gaps)
 	invalid := unreadOf(a.Diagnostics, nil)
 	uncounted := uncountedText(a, hasRecommendedOn)
-	if len(invalid)+len(l.always)+len(l.blocking)+len(l.byTopic)+len(l.others)+len(a.Idle) == 0 && uncounted == "" {
+	usage := costtext.UsageLimitation(a)
+	if len(invalid)+len(l.always)+len(l.blocking)+len(l.byTopic)+len(l.others)+len(a.Idle) == 0 && uncounted+usage == "" {
 		return
 	}
 	p := w.Section(gapsHeading + " (use --all for details)")
@@ -66,6 +68,21 @@ func summarizeLimitations(w *textui.Printer, a *result.Audit, hasRecommendedOn b
 	}
 	if len(a.Idle) > 0 {
 		p.Text("no effect: " + idleSummary(a.Idle))
+	}
+	if usage != "" {
+		p.Text(usage)
+	}
+}
+
+// printLimitations writes the section in more detail than summarizeLimitations.
+func printLimitations(w *textui.Printer, a *result.Audit, all bool) {
+	printGaps(w, a.Gaps, all)
+	switch usage := costtext.UsageLimitation(a); {
+	case usage == "":
+	case len(a.Gaps) == 0:
+		w.Section(gapsHeading).Text(usage)
+	default:
+		w.Indent().Text(usage)
 	}
 }
 

@@ -103,15 +103,8 @@ func remainderRows(a *result.Audit) [][]string {
 	}
 	t := a.Mesh.Totals
 	return append(rows, []string{
-		"(total)", "-", fmt.Sprint(t.Connections), bytesText(meanOf(t)), bytesText(t.Bytes), memoryCell(t.MemoryBytes),
+		"(total)", "-", fmt.Sprint(t.Connections), bytesText(costtext.MeanBytes(t)), bytesText(t.Bytes), memoryCell(t.MemoryBytes),
 	})
-}
-
-func meanOf(t result.Totals) int64 {
-	if t.Connections == 0 {
-		return 0
-	}
-	return t.Bytes / int64(t.Connections)
 }
 
 const hostAndResourceSizes = "A host's size is what its clients receive. A resource's size covers all its hosts and the inbound " +

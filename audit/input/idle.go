@@ -2,6 +2,7 @@ package input
 
 import (
 	"github.com/mesh-audit/mesh-audit/audit/complete"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/idle"
 )
 
@@ -35,6 +36,13 @@ func (i IdleClients) simulate(m *Mesh, inject complete.Injection) {
 		}
 		m.Snapshot = idle.Run(m.Snapshot, find(cluster), options)
 	}
+}
+
+// WithIdleClients returns the snapshot with the idle pods that IdleAll would have added. It is Snapshot itself if there are none.
+func (m *Mesh) WithIdleClients() *snapshot.Snapshot {
+	simulated := *m
+	IdleAll.simulate(&simulated, m.inject)
+	return simulated.Snapshot
 }
 
 // simulatePair adds the idle pods to a cluster that both sides have.

@@ -53,6 +53,9 @@ func New(m *mesh.Mesh, seen *traffic.Seen) *Index {
 	return x
 }
 
+// Mesh returns the indexed mesh.
+func (x *Index) Mesh() *mesh.Mesh { return x.mesh }
+
 // Views returns the views of the indexed mesh.
 func (x *Index) Views() []*mesh.View { return x.mesh.Views }
 

@@ -155,7 +155,7 @@ func (c *SidecarCheck) Omits(s *scope.Scope, proxy *mesh.Proxy, r Record) bool {
 	}
 	if r.Kind != Observed {
 		svc := r.ProxiedService(proxy)
-		return svc != nil && isCaptured(proxy, svc, r.Port)
+		return svc != nil && IsCaptured(proxy, svc, r.Port)
 	}
 	if !r.FromServer() {
 		return true
@@ -163,11 +163,11 @@ func (c *SidecarCheck) Omits(s *scope.Scope, proxy *mesh.Proxy, r Record) bool {
 	// A server's report shows neither which of its Services the client used, nor that the request passed the client's proxy.
 	isImported := func(host string) bool { return s.Service(host) != nil }
 	svc := dataplane.PreferredService(proxy.View.ServicesByHost(r.Host), r.Port)
-	return !slices.ContainsFunc(r.SharingPort(), isImported) && (svc == nil || isCaptured(proxy, svc, r.Port))
+	return !slices.ContainsFunc(r.SharingPort(), isImported) && (svc == nil || IsCaptured(proxy, svc, r.Port))
 }
 
-// isCaptured reports whether the iptables rules send connections to a service to the sidecar. Port 0 means any port.
-func isCaptured(proxy *mesh.Proxy, svc *mesh.Service, port int) bool {
+// IsCaptured reports whether the iptables rules send connections to a service to the sidecar. Port 0 means any port.
+func IsCaptured(proxy *mesh.Proxy, svc *mesh.Service, port int) bool {
 	return len(svc.Ports) == 0 || slices.ContainsFunc(svc.Ports, func(p mesh.Port) bool {
 		number := cmp.Or(port, p.Number)
 		return !follow.PassesBy(proxy, netip.AddrPortFrom(follow.Resolve(proxy, svc, number), uint16(number)))

@@ -10,7 +10,7 @@ import (
 
 // viewsIn returns the home cluster's control planes in a variant of the mesh.
 func (b *baseline) viewsIn(m *mesh.Mesh) []*mesh.View {
-	return m.ViewsOf(m.Clusters[slices.Index(b.current.Mesh().Clusters, b.home)])
+	return m.ViewsOf(m.Clusters[slices.Index(b.mesh.Clusters, b.home)])
 }
 
 // config returns the cluster that has the Istio resources.
@@ -33,7 +33,7 @@ func (r *invocation) checkClusters(clusters []*mesh.Cluster) error {
 
 // workloadsOfOtherPrimaries returns, as namespace/name, the workloads whose proxies another cluster's istiod serves.
 func (b *baseline) workloadsOfOtherPrimaries() map[string]bool {
-	m, names := b.current.Mesh(), map[string]bool{}
+	m, names := b.mesh, map[string]bool{}
 	for _, view := range m.Views {
 		for i := 0; view.Home != b.home && i < len(view.Proxies); i++ {
 			_, name := mesh.OwnerOf(view.Proxies[i].Pod)

@@ -12,8 +12,10 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/report/costtext"
 	"github.com/mesh-audit/mesh-audit/internal/report/htmlreport"
+	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 	"github.com/mesh-audit/mesh-audit/report"
@@ -21,7 +23,7 @@ import (
 
 // ScopeHTML writes the size of every proxy's configuration and the services that cause it. input describes the source and filters.
 // The computation must have costs.
-func ScopeHTML(w io.Writer, c *audit.Computation, input string) error {
+func ScopeHTML(w io.Writer, c *audit.Computation, input string, hasUnfitTraffic bool) error {
 	a := unseen.WithoutSidecars(c.Audit)
 	page := &htmlreport.Page{Command: "scope", Subject: meshText(&a.Mesh), Input: input}
 	page.Verdict.Text = "No proxies were found. Check the input files, the -n and -l filters, and --inject."
@@ -30,17 +32,23 @@ func ScopeHTML(w io.Writer, c *audit.Computation, input string) error {
 	} else if len(c.Audit.Proxies) > 0 {
 		page.Verdict.Text = "The input has no workloads, so every sidecar is assumed."
 	}
-	if costtext.HasUnused(a) { // the first section has the details
-		page.Verdict.Text += " " + costtext.UnusedHeadline(a)
-	} else if a.Usage != nil {
-		page.Verdict.Text += " " + costtext.Services(a)
-	}
 	blocking, limitations := htmlreport.Limitations(a.Diagnostics, a.Gaps)
+	addUsageLimitations(limitations.Tables[0], a, c.Mesh().Snapshot)
+	advice, command := costtext.NextStep(a, hasUnfitTraffic)
+	if command != "" {
+		advice += " kubectl mesh-audit " + command
+	}
+	if len(a.Proxies) > 0 {
+		page.Next = advice
+	}
 	if blocking.Tables[0].Len() > 0 {
 		page.Verdict.Style, page.Verdict.Label = textui.Warning, "INCOMPLETE:"
 	}
 	if a.Mesh.Partial != "" {
 		page.Alerts = []htmlreport.Message{{Style: textui.Warning, Label: "PARTIAL:", Text: "Only namespace " + a.Mesh.Partial + " was read."}}
+	}
+	if text := costtext.NotMarked(a); text != "" {
+		page.Alerts = append(page.Alerts, htmlreport.Message{Style: textui.Info, Text: text})
 	}
 	for _, text := range costtext.MemoryWarnings(a.Proxies) {
 		page.Alerts = append(page.Alerts, htmlreport.Message{Style: textui.Warning, Label: "WARNING:", Text: text})
@@ -48,9 +56,23 @@ func ScopeHTML(w io.Writer, c *audit.Computation, input string) error {
 	for _, m := range a.Costs.LargeMessages {
 		page.Alerts = append(page.Alerts, htmlreport.Message{Style: textui.Warning, Label: "WARNING:", Text: costtext.Warning(&m)})
 	}
-	page.Add(blocking, largestResources(a), visibility([]string{""}, c), namespaceCosts(a.Costs), services(a), proxies(a),
+	matrix := visibility([]string{""}, c)
+	for i := range matrix.Charts {
+		matrix.Charts[i].Finding = "Bytes that each proxy receives, by namespace." // the cards have the average
+	}
+	page.Add(blocking, largestResources(a), matrix, namespaceCosts(a.Costs), services(a), proxies(a),
 		assumedSidecars(c.Audit), unusedSubsets(a.Costs), limitations)
 	return page.Write(w)
+}
+
+func addUsageLimitations(table *htmlreport.Table, a *result.Audit, snap *snapshot.Snapshot) {
+	if text := costtext.UsageLimitation(a); text != "" {
+		table.Add(htmlreport.Text("not counted"), htmlreport.Text(""), htmlreport.Text(text))
+	}
+	if costtext.HasUnused(a) && livecluster.HasUnreadConfigMaps(snap) {
+		table.Add(htmlreport.Text("not read"), htmlreport.Text("ConfigMap"),
+			htmlreport.Text("The cluster's ConfigMaps were not read, so a host that only they name can be marked as unused."))
+	}
 }
 
 func assumedSidecars(a *result.Audit) htmlreport.Section {
@@ -88,38 +110,55 @@ func scopeStats(a *result.Audit) []htmlreport.Stat {
 	for i := range a.Groups {
 		largest = max(largest, a.Groups[i].Bytes.Total)
 	}
-	return []htmlreport.Stat{
-		{Label: "Average proxy", Value: textui.Bytes(a.Mesh.Totals.Bytes / int64(len(a.Proxies)))},
-		{Label: "Largest proxy", Value: textui.Bytes(largest)},
-		{Label: "Services in the average proxy", Value: textui.Number(a.Costs.MeanServices) + " of " + textui.Number(a.Mesh.Services)},
-		{Label: "Sidecars with a Sidecar resource", Value: textui.Number(a.Costs.Scoped) + " of " + textui.Number(a.Costs.Sidecars)},
+	received := htmlreport.Stat{
+		Label: "Services in the average proxy", Value: textui.Number(a.MeanServices()) + " of " + textui.Number(a.Mesh.Services),
 	}
+	if used := costtext.MeanUsed(a); used != "" {
+		received.Detail = "It is known to use " + used
+	}
+	size := htmlreport.Stat{
+		Label: "Average proxy", Value: textui.Bytes(costtext.MeanBytes(a.Mesh.Totals)),
+		Detail: "The largest receives " + textui.Bytes(largest),
+	}
+	stats := []htmlreport.Stat{size, received}
+	if costtext.HasUnused(a) {
+		stats = append(stats,
+			htmlreport.Stat{Label: "Unused services", Value: textui.Number(a.Usage.UnusedServices), Detail: costtext.UnusedShare(a)})
+	}
+	if costtext.HasScopedCount(a) {
+		scoped := textui.Number(a.Costs.Scoped) + " of " + textui.Number(a.Costs.Sidecars)
+		stats = append(stats, htmlreport.Stat{Label: "Sidecars with a Sidecar resource", Value: scoped})
+	}
+	return stats
 }
 
 func largestResources(a *result.Audit) htmlreport.Section {
+	total := a.Mesh.Totals.Bytes
+	share := func(bytes int64) htmlreport.Cell { return htmlreport.Share(bytes, total, costtext.Share(bytes, total)) }
 	table := htmlreport.NewTable("Largest resources", withUnused(a, []string{"Resource", "Total", "Share", "Why"}, 3, "Unused")...)
 	for i := range a.Costs.Largest {
 		r := &a.Costs.Largest[i]
 		cells := []htmlreport.Cell{
-			htmlreport.Text(costtext.RankedName(a.Costs.Largest, i)), htmlreport.Bytes(r.Total),
-			htmlreport.Number(r.Total, costtext.Share(r.Total, a.Mesh.Totals.Bytes)), htmlreport.Text(r.Why),
+			htmlreport.Text(costtext.RankedName(a.Costs.Largest, i)), htmlreport.Bytes(r.Total), share(r.Total), htmlreport.Text(r.Why),
 		}
-		table.Add(withUnused(a, cells, 3, htmlreport.Text(costtext.UnusedResources(r)))...)
+		table.Add(withUnused(a, cells, 3, htmlreport.Number(int64(r.Unused), costtext.UnusedResources(r)))...)
 	}
-	summary := costtext.ByKind(a.Costs)
+	section := table.Section("")
 	if costtext.HasUnused(a) {
-		summary = costtext.Services(a) + " " + costtext.UnusedAdvice(a) + " " + summary
+		section.Text = costtext.UnusedAdvice(a)
+	} else if costtext.ScopingHelps(a.Proxies) {
+		section.Text = costtext.OutsideMesh(a.Costs, total)
 	}
-	if !costtext.ScopingHelps(a.Proxies) {
-		return table.Section(summary)
+	if table.Len() == 0 {
+		return section
 	}
-	if !costtext.Reducible(a) {
-		return table.Section(summary + " " + costtext.AmbientAdvice)
+	kinds := htmlreport.NewTable("Totals by kind", "Kind", "Total", "Share")
+	kinds.Collapsed = true
+	for _, kind := range costtext.TotalsByKind(a.Costs) {
+		kinds.Add(htmlreport.Text(kind.Name), htmlreport.Bytes(kind.Bytes), share(kind.Bytes))
 	}
-	if !costtext.HasUnused(a) {
-		summary = strings.TrimSpace(costtext.OutsideMesh(a.Costs, a.Mesh.Totals.Bytes) + " " + summary)
-	}
-	return table.Section(summary + " To reduce this, run: kubectl mesh-audit suggest")
+	section.Tables = append(section.Tables, kinds)
+	return section
 }
 
 // withUnused inserts the header or a cell of the column Unused, if any service is marked.

@@ -27,6 +27,8 @@ type Options struct {
 	Cluster func() (*rest.Config, error)
 	// Timeout limits each request.
 	Timeout time.Duration
+	// FailFast also applies Timeout to a series of failed requests, so that retries and smaller queries cannot multiply it.
+	FailFast bool
 	// Notef reports the choice of discovery, and the Services that it could not check.
 	Notef func(format string, args ...any)
 }
@@ -94,6 +96,9 @@ func (o *Options) open(ctx context.Context, name string, address *url.URL, trans
 		return nil, err
 	}
 	c.exchange.timeout, c.exchange.connected = o.Timeout, true
+	if o.FailFast {
+		c.exchange.outage = &outage{}
+	}
 	return c, nil
 }
 

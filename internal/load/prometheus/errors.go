@@ -24,6 +24,7 @@ const (
 	unavailable              // likewise, if the server has responded before
 	tooLarge                 // request less data
 	timedOut                 // likewise, but each attempt is slow
+	unresponsive             // stop, because the time of Options.FailFast is over
 	forbidden                // grant a Kubernetes role
 	unknownParameter         // omit resolutionParameter
 )
@@ -42,6 +43,9 @@ func failureOf(err error) failure {
 	}
 	return permanent
 }
+
+// IsUnresponsive reports whether a client with Options.FailFast has waited for its whole timeout.
+func IsUnresponsive(err error) bool { return failureOf(err) == unresponsive }
 
 var errNotPrometheus = errors.New("the response is not a Prometheus query result. Check the port and the path")
 

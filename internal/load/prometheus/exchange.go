@@ -30,8 +30,9 @@ type exchange struct {
 	api.Client // builds URLs
 	transport  http.RoundTripper
 	timeout    time.Duration
-	pause      *pause // shared by all calls to the server
-	connected  bool   // the server has responded before, so a failure to reach it is probably temporary
+	pause      *pause  // shared by all calls to the server
+	outage     *outage // likewise; nil without Options.FailFast
+	connected  bool    // the server has responded before, so a failure to reach it is probably temporary
 	// omitsResolution is true for a server that rejects resolutionParameter.
 	omitsResolution bool
 	// beforeDecoding, if set, is called when a successful response has arrived.
@@ -54,6 +55,21 @@ func (e *exchange) Do(ctx context.Context, request *http.Request) (*http.Respons
 		parameters.Set(resolutionParameter, "1h")
 		request.URL.RawQuery = parameters.Encode()
 	}
+	if e.outage == nil {
+		return e.doWithRetries(ctx, request)
+	}
+	start := time.Now()
+	limited, cancel := context.WithDeadline(ctx, e.outage.startOr(start).Add(e.timeout))
+	defer cancel()
+	response, body, err := e.doWithRetries(limited, request)
+	e.outage.record(start, err)
+	if err != nil && limited.Err() != nil && ctx.Err() == nil {
+		return nil, nil, &requestError{unresponsive, fmt.Sprintf("the request timed out after %s", e.timeout)}
+	}
+	return response, body, err
+}
+
+func (e *exchange) doWithRetries(ctx context.Context, request *http.Request) (*http.Response, []byte, error) {
 	for attempt := 1; ; attempt++ {
 		if err := e.pause.wait(ctx); err != nil {
 			return nil, nil, err
@@ -139,6 +155,29 @@ func retryDelay(response *http.Response, attempt int) time.Duration {
 		}
 	}
 	return firstBackoff << (attempt - 1)
+}
+
+// outage tracks the time since which all calls to a server have failed.
+type outage struct {
+	mu    sync.Mutex
+	since time.Time // zero if the last call succeeded
+}
+
+// startOr returns the start of the outage, or now if there is none.
+func (o *outage) startOr(now time.Time) time.Time {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return cmp.Or(o.since, now)
+}
+
+func (o *outage) record(start time.Time, err error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if err == nil {
+		o.since = time.Time{}
+	} else {
+		o.since = cmp.Or(o.since, start)
+	}
 }
 
 // pause delays all requests to a server that has rejected one.

@@ -69,20 +69,32 @@ var podNames = map[string]*regexp.Regexp{
 	"cronjob":     regexp.MustCompile(`^(.+)-\d+-` + generated + `{5}$`),
 }
 
-// MeasureProxies sets the measured memory of the proxies that have metrics.
-// A pod that was synthesized from a manifest gets the highest value of its workload.
-func (c *Client) MeasureProxies(ctx context.Context, proxies []result.Proxy) (measured int, err error) {
+// ProxyMemory has the highest memory of each proxy in the last hour.
+type ProxyMemory struct {
+	// Server is the Name of the client that read it.
+	Server string
+	pods   map[podKey]int64
+}
+
+// ProxyMemory reads the memory of all proxies that have metrics.
+func (c *Client) ProxyMemory(ctx context.Context) (*ProxyMemory, error) {
 	pods, err := c.byPod(ctx, c.selector, func(s Selector) string {
 		return "max_over_time(" + ProxyMemoryMetrics.selectors(s)[0] + "[1h])"
 	})
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	if len(pods) == 0 {
-		return 0, c.missing(ProxyMemoryMetrics)
+		return nil, c.missing(ProxyMemoryMetrics)
 	}
+	return &ProxyMemory{Server: c.Name, pods: pods}, nil
+}
+
+// Assign sets the measured memory of the proxies that have metrics, and counts them.
+// A pod that was synthesized from a manifest gets the highest value of its workload.
+func (m *ProxyMemory) Assign(proxies []result.Proxy) (measured int) {
 	workloads := map[podKey]int64{}
-	for pod, bytes := range pods {
+	for pod, bytes := range m.pods {
 		for kind, pattern := range podNames {
 			if match := pattern.FindStringSubmatch(pod.name); match != nil {
 				key := podKey{pod.namespace, kind + "/" + match[1]}
@@ -92,7 +104,7 @@ func (c *Client) MeasureProxies(ctx context.Context, proxies []result.Proxy) (me
 	}
 	for i := range proxies {
 		p := &proxies[i]
-		p.Memory.MeasuredBytes = pods[podKey{p.Namespace, p.Name}]
+		p.Memory.MeasuredBytes = m.pods[podKey{p.Namespace, p.Name}]
 		if p.Memory.MeasuredBytes == 0 && p.Assumed {
 			p.Memory.MeasuredBytes = workloads[podKey{p.Namespace, p.Workload}]
 		}
@@ -100,7 +112,7 @@ func (c *Client) MeasureProxies(ctx context.Context, proxies []result.Proxy) (me
 			measured++
 		}
 	}
-	return measured, nil
+	return measured
 }
 
 // IstiodPod has the metrics of an istiod pod.

@@ -68,9 +68,15 @@ func Share(part, total int64) string {
 	return fmt.Sprintf("%.0f%%", 100*float64(part)/float64(max(total, 1)))
 }
 
-// ByKind divides all bytes between the kinds of resources.
-func ByKind(c *result.Costs) string {
-	var kinds, parts []string
+// KindTotal is the configuration that one kind of resource causes, or that no resource causes.
+type KindTotal struct {
+	Name  string
+	Bytes int64
+}
+
+// TotalsByKind divides all bytes between the kinds of resources. The last entry has the rest.
+func TotalsByKind(c *result.Costs) (list []KindTotal) {
+	var kinds []string
 	counts, totals := map[string]int{}, map[string]int64{}
 	for i := range c.Resources {
 		kind := c.Resources[i].Object.Kind
@@ -81,16 +87,28 @@ func ByKind(c *result.Costs) string {
 	}
 	slices.SortStableFunc(kinds, func(x, y string) int { return cmp.Compare(totals[y], totals[x]) })
 	for _, kind := range kinds {
-		parts = append(parts, textui.Bytes(totals[kind])+" for "+Kinds(counts[kind], kind))
+		list = append(list, KindTotal{Kinds(counts[kind], kind), totals[kind]})
 	}
 	var other int64
 	for _, bytes := range c.Other {
 		other += bytes
 	}
-	if pods := c.Other[result.OtherPods]; pods > 0 {
-		parts, other = append(parts, textui.Bytes(pods)+" for the list of all pods (WDS)"), other-pods
+	pods := c.Other[result.OtherPods]
+	if pods > 0 {
+		list = append(list, KindTotal{"the list of all pods (WDS)", pods})
 	}
-	return "In total: " + strings.Join(append(parts, textui.Bytes(other)+" shared or built in."), ", ")
+	return append(list, KindTotal{"shared or built in", other - pods})
+}
+
+// ByKind is TotalsByKind as a sentence.
+func ByKind(c *result.Costs) string {
+	list := TotalsByKind(c)
+	text := "In total: "
+	for _, kind := range list[:len(list)-1] {
+		text += textui.Bytes(kind.Bytes) + " for " + kind.Name + ", "
+	}
+	rest := list[len(list)-1]
+	return text + textui.Bytes(rest.Bytes) + " " + rest.Name + "."
 }
 
 // OutsideMesh states what the namespaces without proxies cause. It returns "" if that is less than 10% of the total.
@@ -123,13 +141,20 @@ func OutsideMesh(c *result.Costs, total int64) string {
 const Namespaces = "A namespace's proxies receive configuration. Its Services, routes and policies cause configuration, " +
 	"also in the proxies of other namespaces."
 
-// Reducible reports whether suggest is the next step. Its Sidecars and settings mainly shrink sidecars and gateways.
-func Reducible(a *result.Audit) bool {
-	return slices.ContainsFunc(a.Groups, func(g result.Group) bool { return g.Kind == result.Sidecar || g.Kind == result.Router })
+// NextStep returns the advice that ends a report, and the subcommand that it introduces. Either can be empty.
+func NextStep(a *result.Audit, hasUnfitTraffic bool) (advice, command string) {
+	// The Sidecars and settings of suggest mainly shrink sidecars and gateways.
+	isReducible := func(g result.Group) bool { return g.Kind == result.Sidecar || g.Kind == result.Router }
+	switch {
+	case !ScopingHelps(a.Proxies):
+		return "", ""
+	case !slices.ContainsFunc(a.Groups, isReducible):
+		return "To reduce this, exclude unused namespaces with meshConfig.discoverySelectors.", ""
+	case hasUnfitTraffic:
+		return "suggest cannot use this traffic data. For an estimate without it, run:", "suggest --declared-only"
+	}
+	return "To reduce this, run:", "suggest"
 }
-
-// AmbientAdvice is the next step for a mesh that is not Reducible.
-const AmbientAdvice = "To reduce this, exclude unused namespaces with meshConfig.discoverySelectors."
 
 // Warning describes a message that is near or above its gRPC limit.
 func Warning(m *result.LargeMessage) string {

@@ -7,8 +7,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
-// MeasuredMemory compares the measured proxies with their estimates. It is empty if no proxy was measured.
-func MeasuredMemory(proxies []result.Proxy) string {
+// measuredMemory compares the measured proxies with their estimates. It is empty if no proxy was measured.
+func measuredMemory(proxies []result.Proxy) string {
 	var count int
 	var measured, estimated int64
 	for i := range proxies {
@@ -21,7 +21,7 @@ func MeasuredMemory(proxies []result.Proxy) string {
 	if count == 0 {
 		return ""
 	}
-	return fmt.Sprintf("In the last hour, %s used up to %s, compared with an estimate of %s.",
+	return fmt.Sprintf("%s used up to %s in the last hour, compared with an estimate of %s",
 		textui.Count(count, "measured proxy", "measured proxies"), textui.Memory(measured), textui.Memory(estimated))
 }
 

@@ -37,6 +37,7 @@ type Message struct {
 // Stat is a headline figure.
 type Stat struct {
 	Value, Label string
+	Detail       string // a line below the value; may be empty
 	Style        textui.Style
 }
 

@@ -26,19 +26,29 @@ type Table struct {
 // Cell is text, or a formatted number that sorts by its value.
 type Cell struct {
 	text, value string
+	total       int64 // if set, a bar shows the value as a share of it
 }
 
 // Text returns a cell that sorts alphabetically.
 func Text(text string) Cell { return Cell{text: text} }
 
 // Number returns a cell that shows text and sorts by value.
-func Number(value int64, text string) Cell { return Cell{text, strconv.FormatInt(value, 10)} }
+func Number(value int64, text string) Cell {
+	return Cell{text: text, value: strconv.FormatInt(value, 10)}
+}
 
 // Int returns a cell with a count.
 func Int(n int) Cell { return Number(int64(n), textui.Number(n)) }
 
 // Bytes returns a cell with a configuration size.
 func Bytes(n int64) Cell { return Number(n, textui.Bytes(n)) }
+
+// Share returns a cell with a bar that shows a part of a total.
+func Share(part, total int64, text string) Cell {
+	cell := Number(part, text)
+	cell.total = total
+	return cell
+}
 
 // NewTable returns an empty table.
 func NewTable(title string, columns ...string) *Table { return &Table{Title: title, columns: columns} }
@@ -105,6 +115,9 @@ func (t *Table) HTML() template.HTML {
 				write("<td data-n>", cell.text)
 			default:
 				write("<td data-n="+cell.value+">", cell.text)
+			}
+			if cell.total > 0 {
+				b.WriteString(`<meter aria-hidden="true" value=` + cell.value + " max=" + strconv.FormatInt(cell.total, 10) + "></meter>")
 			}
 		}
 	}

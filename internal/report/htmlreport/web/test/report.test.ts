@@ -64,6 +64,20 @@ test("the largest resources and the namespaces equal the JSON report", async (t)
   assert.deepEqual(got, want);
 });
 
+test("the cards and the bars of the shares equal the JSON report", async (t) => {
+  const args = [...demos.scope.args, "--traffic", "demo"];
+  const { costs, mesh, usage } = JSON.parse(report("json", args));
+  const page = await open(t, report("html", args));
+  const bars = page.locator('[aria-label="Largest resources"] meter');
+  assert.deepEqual(
+    await bars.evaluateAll((list: HTMLMeterElement[]) => list.map((bar) => [bar.value, bar.max])),
+    costs.largest.map((r: { total: number }) => [r.total, mesh.totals.bytes]),
+  );
+  const card = (label: string) => page.locator(`.stats div:has(dt:text-is("${label}")) dd`).innerText();
+  assert.match(await card("Services in the average proxy"), new RegExp(`^${costs.meanServices} of ${mesh.services}\\s`));
+  assert.match(await card("Unused services"), new RegExp(`^${usage.unusedServices}\\s`));
+});
+
 test("treemap areas and tooltips equal the JSON report", async (t) => {
   const json: ScopeReport = JSON.parse(report("json", demos.scope.args));
   const totals = new Map([
