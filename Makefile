@@ -352,12 +352,13 @@ bin/releases/%:
 	  $(GO) build -ldflags '-s -w' -o '$(CURDIR)/$@' ./cmd/kubectl-mesh_audit
 
 SERVICES ?= 4000 10000
+NODES    ?= 360
 TASKS    ?= sidecars|route
 
 .PHONY: bench-release
-bench-release: build bin/releases/$(API_RELEASE) ## Compare time and memory with the last release (select with SERVICES and TASKS)
+bench-release: build bin/releases/$(API_RELEASE) ## Compare time and memory with the last release (select with SERVICES, NODES and TASKS)
 	BIGMESH_PLUGIN='$(CURDIR)/$(BIN)' BIGMESH_REFERENCE='$(CURDIR)/bin/releases/$(API_RELEASE)' BIGMESH_SERVICES='$(SERVICES)' \
-	  $(GO) test -vet=off -run - -bench 'Company/./habits/($(TASKS))' -benchtime 1x -timeout 2h ./internal/dev/bigmesh
+	  BIGMESH_NODES='$(NODES)' $(GO) test -vet=off -run - -bench '(Company|LivedIn)/./(habits|nodes)/($(TASKS))' -benchtime 1x -timeout 2h ./internal/dev/bigmesh
 
 clean:
 	rm -rf bin dist conformance/bin e2e/bin

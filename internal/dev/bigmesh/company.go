@@ -12,6 +12,7 @@ type application struct {
 	namespace, name string
 	protocol        string // http, grpc, tcp for a headless store, or tls for an external host
 	port            int
+	node            string // of all its pods; can be empty
 	calls, callers  []*application
 }
 

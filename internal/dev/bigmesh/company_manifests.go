@@ -57,6 +57,8 @@ func manifest(kind string, app *application, spec string) string {
 		version = "networking.k8s.io/v1"
 	case "PeerAuthentication", "AuthorizationPolicy":
 		version = "security.istio.io/v1"
+	case "Telemetry":
+		version = "telemetry.istio.io/v1"
 	case "EnvoyFilter":
 		version += "alpha3"
 	}
@@ -71,8 +73,12 @@ func (w *companyWriter) addf(kind string, app *application, spec string, args ..
 // workload adds a workload with its traffic. Its name is that of the application with a suffix.
 func (w *companyWriter) workload(app *application, suffix string, replicas int, label, container string) {
 	kind := "Deployment"
+	placement := ""
+	if app.node != "" {
+		placement = "nodeName: " + app.node + ", "
+	}
 	spec := fmt.Sprintf("replicas: %d, selector: {matchLabels: {app: %s, %s}}, template: {metadata: {labels: {app: %[2]s, %[3]s}}, "+
-		"spec: {serviceAccountName: %[2]s, containers: [{%[4]s}]}}", replicas, app.name, label, container)
+		"spec: {%[5]sserviceAccountName: %[2]s, containers: [{%[4]s}]}}", replicas, app.name, label, container, placement)
 	if app.protocol == "tcp" {
 		kind = "StatefulSet"
 		spec += ", serviceName: " + app.name
@@ -83,20 +89,28 @@ func (w *companyWriter) workload(app *application, suffix string, replicas int, 
 	}
 }
 
-func (w *companyWriter) platform() {
-	const namespace = "---\napiVersion: v1\nkind: Namespace\nmetadata: {name: %s, labels: {%s}}\n"
-	fmt.Fprintf(&w.manifests, namespace, "istio-system", "")
-	fmt.Fprintf(&w.manifests, namespace, "edge", "")
-	for _, name := range slices.Sorted(maps.Keys(byNamespace(slices.Concat(w.services, w.stores)))) {
-		fmt.Fprintf(&w.manifests, namespace, name, "istio-injection: enabled")
-	}
+func (w *companyWriter) addNamespace(name, labels string) {
+	fmt.Fprintf(&w.manifests, "---\napiVersion: v1\nkind: Namespace\nmetadata: {name: %s, labels: {%s}}\n", name, labels)
+}
+
+// controlPlane adds istiod. Further mesh settings must start with a comma.
+func (w *companyWriter) controlPlane(settings string) {
 	w.manifests.WriteString("---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: istio, namespace: istio-system}\n" +
-		"data: {mesh: '{accessLogFile: /dev/stdout, defaultProviders: {metrics: [prometheus]}}'}\n")
+		"data: {mesh: '{accessLogFile: /dev/stdout, defaultProviders: {metrics: [prometheus]}" + settings + "}'}\n")
 	istiod := &application{namespace: "istio-system", name: "istiod"}
 	w.workload(istiod, "", 5, "istio.io/rev: default",
 		"name: discovery, image: 'istio/pilot:1.31.0', args: [discovery], resources: {limits: {memory: 16Gi}}")
 	w.addf("Service", istiod, "selector: {app: istiod}, ports: [{name: https-dns, port: 15012}]")
 	w.addf("PeerAuthentication", &application{namespace: "istio-system", name: "default"}, "mtls: {mode: STRICT}")
+}
+
+func (w *companyWriter) platform() {
+	w.addNamespace("istio-system", "")
+	w.addNamespace("edge", "")
+	for _, name := range slices.Sorted(maps.Keys(byNamespace(slices.Concat(w.services, w.stores)))) {
+		w.addNamespace(name, "istio-injection: enabled")
+	}
+	w.controlPlane("")
 	for _, filter := range []struct{ namespace, selector, context, setting string }{
 		{"istio-system", "", "SIDECAR_INBOUND", "max_request_headers_kb: 96"},
 		{"edge", "workloadSelector: {labels: {istio: public}}, ", "GATEWAY", "xff_num_trusted_hops: 1"},

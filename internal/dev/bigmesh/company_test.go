@@ -2,6 +2,7 @@ package bigmesh_test
 
 import (
 	"cmp"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -35,15 +36,32 @@ func TestCompanyIsHealthy(t *testing.T) {
 // If BIGMESH_REFERENCE names another build of the plugin, the two take turns, and the benchmark also reports their ratios.
 func BenchmarkCompany(b *testing.B) {
 	w := newWorkspace(b)
-	for _, size := range strings.Fields(cmp.Or(os.Getenv("BIGMESH_SERVICES"), "1000 4000")) {
-		services, err := strconv.Atoi(size)
-		if err != nil {
-			b.Fatalf("BIGMESH_SERVICES: %v", err)
-		}
+	for _, services := range sizesFrom(b, "BIGMESH_SERVICES", "1000 4000") {
+		size := strconv.Itoa(services)
 		company := bigmesh.NewCompany(services, 1)
 		b.Run(size+"/habits", func(b *testing.B) { w.scopeCompany(b, company, company.Habits) })
 		b.Run(size+"/control", func(b *testing.B) { w.scopeCompany(b, company, company.Control) })
 	}
+}
+
+// BenchmarkLivedIn is like BenchmarkCompany, for a cluster with zones, tracing and endpoints on every node. BIGMESH_NODES lists the sizes.
+func BenchmarkLivedIn(b *testing.B) {
+	w := newWorkspace(b)
+	for _, nodes := range sizesFrom(b, "BIGMESH_NODES", "360") {
+		b.Run(fmt.Sprint(nodes, "/nodes"), func(b *testing.B) { w.scopeCompany(b, bigmesh.NewLivedIn(nodes).Company(), "") })
+	}
+}
+
+func sizesFrom(b *testing.B, variable, defaults string) (sizes []int) {
+	b.Helper()
+	for _, text := range strings.Fields(cmp.Or(os.Getenv(variable), defaults)) {
+		size, err := strconv.Atoi(text)
+		if err != nil {
+			b.Fatalf("%s: %v", variable, err)
+		}
+		sizes = append(sizes, size)
+	}
+	return sizes
 }
 
 func (w *workspace) scopeCompany(b *testing.B, company bigmesh.Company, additions string) {
