@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
 	"github.com/mesh-audit/mesh-audit/internal/predict/hostcost"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
@@ -20,11 +21,12 @@ type ledger struct {
 	remainder map[string]*result.Remainder
 	// subscribers counts the proxies in Service.Proxies that also receive all workloads, so that addShared does not count them again.
 	subscribers map[*result.Service]int
+	growths     map[resizing]map[string]int64 // see growthOf
 }
 
 func newLedger(details bool) *ledger {
 	return &ledger{
-		details: details, subscribers: map[*result.Service]int{},
+		details: details, subscribers: map[*result.Service]int{}, growths: map[resizing]map[string]int64{},
 		services: map[mesh.HostNamespace]*result.Service{}, remainder: map[string]*result.Remainder{},
 	}
 }
@@ -162,15 +164,40 @@ func (l *ledger) adjust(view *mesh.View, rest entries, s *xds.ScopeResult, g *xd
 				count(to, -bytes*n)
 			}
 		}
-		for _, resized := range *g.Resized.Of(t) {
-			r := xdslist.Find(list, resized.Name)
-			to := account{host: r.Service}
-			if r.Service == "" {
+		for host, bytes := range l.growthOf(list, *g.Resized.Of(t)) {
+			to := account{host: host}
+			if host == "" {
 				to.rest = restOf(t, g.Kind)
 			}
-			count(to, (resized.Bytes-r.Bytes)*n)
+			count(to, bytes*n)
 		}
 	}
+}
+
+// resizing identifies a scope's resources with the sizes that they have for some of its groups.
+type resizing struct {
+	list  xdslist.Key[*result.Resource]
+	sizes xdslist.Key[result.Resized]
+}
+
+// growthOf adds up the changes in size by service. Both lists are sorted by name. The result is read-only.
+func (l *ledger) growthOf(list []*result.Resource, sizes []result.Resized) map[string]int64 {
+	key := resizing{xdslist.KeyOf(list), xdslist.KeyOf(sizes)}
+	if len(sizes) == 0 {
+		return nil
+	}
+	if known := l.growths[key]; known != nil && !edits.NoShortcuts {
+		return known
+	}
+	growth := map[string]int64{}
+	for _, resized := range sizes {
+		for list[0].Name != resized.Name {
+			list = list[1:]
+		}
+		growth[list[0].Service] += resized.Bytes - list[0].Bytes
+	}
+	l.growths[key] = growth
+	return growth
 }
 
 // service is the entry of a service; without namespace: of a host that is none.

@@ -3,6 +3,7 @@ package audit_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
@@ -15,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
+	"github.com/mesh-audit/mesh-audit/internal/dev/bigmesh"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 	"github.com/mesh-audit/mesh-audit/internal/predict/sharedroutes"
 	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
@@ -85,12 +87,59 @@ func TestDefaultScopesEqualCompleteBuilds(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			snaps := meshtest.Load(t, meshtest.Teams(seed, 2)...)
 			checkDefaultScopes(t, compute(t, snaps[0], audit.Options{SharedRoutes: true, Costs: true}), true)
+			checkExclusions(t, snaps[0])
 			head, err := compute(t, snaps[0], audit.Options{SharedRoutes: true}).Change(snaps[1], nil)
 			if err != nil {
 				t.Fatal(err)
 			}
 			checkDefaultScopes(t, head, false)
 		})
+	}
+	for name, addition := range livedInAdditions {
+		t.Run("lived-in "+name, func(t *testing.T) {
+			company := bigmesh.SmallLivedIn.Company()
+			base := company.Manifests + addition
+			snaps := meshtest.Load(t, base, strings.Replace(base, "timeout: 10s", "timeout: 20s", 1))
+			o := audit.Options{SharedRoutes: true, Watch: listenerRules}
+			c := compute(t, snaps[0], o)
+			checkDefaultScopes(t, c, false)
+			head, err := c.Change(snaps[1], nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			checkDefaultScopes(t, head, false)
+			checkExclusions(t, snaps[0])
+		})
+	}
+}
+
+var livedInAdditions = map[string]string{
+	"cluster": "",
+	"with a Sidecar, failover priorities and an extension": meshtest.Object("Sidecar", "payments-1/default", "egress: [{hosts: ['*/*']}]") +
+		meshtest.Object("DestinationRule", "monitoring/collector", "host: otel-collector", "trafficPolicy: {outlierDetection: {}, "+
+			"loadBalancer: {localityLbSetting: {failoverPriority: [topology.kubernetes.io/zone, app]}}}") +
+		strings.Replace(meshtest.Object("WasmPlugin", "istio-system/audit", "url: 'oci://registry.example/audit:1'"),
+			"networking.istio.io/v1", "extensions.istio.io/v1alpha1", 1),
+}
+
+var listenerRules = []string{"LDS-3", "LDS-9", "HL-2"}
+
+// checkExclusions compares the exclusions that each scope takes from shared listeners with those that it finds itself.
+func checkExclusions(t *testing.T, snap *snapshot.Snapshot) {
+	t.Helper()
+	defer func() { edits.NoShortcuts = false }()
+	describe := func(noShortcuts bool) (lines []string) {
+		edits.NoShortcuts = noShortcuts
+		c := compute(t, snap, audit.Options{Watch: listenerRules})
+		for _, s := range c.Audit.Scopes {
+			for _, e := range c.TurnedAwayIn(s.ID) {
+				lines = append(lines, fmt.Sprint(s.ID, e))
+			}
+		}
+		return lines
+	}
+	if diff := gocmp.Diff(describe(true), describe(false)); diff != "" {
+		t.Errorf("exclusions (-alone +derived):\n%s", diff)
 	}
 }
 
@@ -122,11 +171,15 @@ func TestDefaultScopesKeepTheirCosts(t *testing.T) {
 		}
 		return all
 	}
+	var meshes []string
 	for seed := range meshtest.Seeds(12, 100) {
-		snap := meshtest.Load(t, meshtest.Teams(seed, 1)...)[0]
+		meshes = append(meshes, meshtest.Teams(seed, 1)...)
+	}
+	for i, text := range append(meshes, bigmesh.SmallLivedIn.Company().Manifests) {
+		snap := meshtest.Load(t, text)[0]
 		for _, o := range []audit.Options{{Brief: true, Costs: true}, {Details: true, SharedRoutes: true, Costs: true}} {
 			if diff := gocmp.Diff(totals(snap, o, false), totals(snap, o, true)); diff != "" {
-				t.Fatalf("seed %d, brief %t (-alone +derived):\n%s", seed, o.Brief, diff)
+				t.Fatalf("mesh %d, brief %t (-alone +derived):\n%s", i, o.Brief, diff)
 			}
 		}
 	}

@@ -25,10 +25,11 @@ var keyMetadata = []string{
 // key is what decides a proxy's outbound sets and their bytes.
 func (s *Scoper) key(p *mesh.Proxy, cfg *sidecarConfig, gateways *MergedGateway, in *imports) Key {
 	k := Key{
-		Revision: s.view.Revision, Kind: p.Kind, Namespace: p.Namespace, Labels: s.keys.labels(p), Gateways: gateways.Key(),
+		Revision: s.view.Revision, Kind: p.Kind, Namespace: p.Namespace, Gateways: gateways.Key(),
 		Version: p.Version, Domain: p.Domain, Families: families(p), Network: p.Network, Cluster: p.Cluster,
 		Features: s.features(p), home: p.ClusterName(),
 	}
+	k.Labels, k.selected = s.keys.labels(p)
 	if p.Kind == mesh.WaypointProxy {
 		k.Gateways = waypointNames(p)
 		k.Features += flag(p.HasDoubleHBONE()) + flag(p.ForwardsClientIdentity())
@@ -57,6 +58,14 @@ func (k Key) WithoutCluster() Key {
 // WithoutLocation returns the key without the proxy's cluster, network, locality and node.
 func (k Key) WithoutLocation() Key {
 	k.home, k.Cluster, k.Network, k.Locality, k.Node = "", "", "", "", ""
+	return k
+}
+
+// ForRouting returns the key without the attributes that affect only clusters and endpoints: the locality, the node and the labels
+// of failover priorities. Scopes with the same result have the same route configurations, and the same listeners apart from tracing tags.
+func (k Key) ForRouting() Key {
+	k.Locality, k.Node = "", ""
+	k.Labels = k.selected
 	return k
 }
 
@@ -217,8 +226,8 @@ func (x *keyIndex) indexRoutes(view *mesh.View) {
 
 // labels are the pairs of a pod's labels that decide: those of every selector
 // that selects it, and the values that failover priorities compare. Two pods
-// with the same ones are selected alike.
-func (x *keyIndex) labels(p *mesh.Proxy) string {
+// with the same ones are selected alike. The second result omits the failover priorities.
+func (x *keyIndex) labels(p *mesh.Proxy) (all, selected string) {
 	pairs := map[string]bool{}
 	note := func(selectors []map[string]string) {
 		for _, labels := range selectors {
@@ -241,12 +250,19 @@ func (x *keyIndex) labels(p *mesh.Proxy) string {
 		}
 	}
 	note(x.anywhere)
-	for _, name := range append([]string{GatewayNameLabel}, x.priorities...) {
-		if v, ok := p.Labels.Lookup(name); ok {
-			pairs[strconv.Quote(name)+"="+strconv.Quote(v)] = true
+	withValues := func(names ...string) string {
+		for _, name := range names {
+			if v, ok := p.Labels.Lookup(name); ok {
+				pairs[strconv.Quote(name)+"="+strconv.Quote(v)] = true
+			}
 		}
+		return strings.Join(slices.Sorted(maps.Keys(pairs)), ",")
 	}
-	return strings.Join(slices.Sorted(maps.Keys(pairs)), ",")
+	selected = withValues(GatewayNameLabel)
+	if len(x.priorities) == 0 {
+		return selected, selected
+	}
+	return withValues(x.priorities...), selected
 }
 
 // ConfigKey is all of a proxy config that xDS is made from, serialised; empty:

@@ -161,7 +161,8 @@ type Key struct {
 	Features                   string // DNS capture, interception mode … that change sets or bytes
 	Node, Address              string // empty where nothing in the scope depends on them
 
-	shared bool // a router that has the default scope of its namespace's sidecars (TRAP-3)
+	selected string // Labels without those that only failover priorities name
+	shared   bool   // a router that has the default scope of its namespace's sidecars (TRAP-3)
 }
 
 // DestinationRule is the rule that applies to a service for a proxy: possibly

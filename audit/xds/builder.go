@@ -35,11 +35,12 @@ type Builder struct {
 	replicas  replicaCache
 	commons   map[commonKey]*commonLists
 
-	lastClusters map[commonKey]*builtClusters
-	alikeRoutes  map[commonKey]*route.Alike
-	listFans     map[xdslist.PartsKey]*run.Fan // of the lists of virtual hosts that scopes share
-	sums         xdslist.Segments[*result.Resource, listSum]
-	partFans     xdslist.Segments[*result.Part, *run.Fan]
+	lastClusters    map[commonKey]*builtClusters
+	commonListeners map[commonKey]listenerCache
+	alikeRoutes     map[commonKey]*route.Alike
+	listFans        map[xdslist.PartsKey]*run.Fan // of the lists of virtual hosts that scopes share
+	sums            xdslist.Segments[*result.Resource, listSum]
+	partFans        xdslist.Segments[*result.Part, *run.Fan]
 
 	usesWorker bool   // see UseWorker
 	earlier    *reuse // see Reuse; can be nil
@@ -49,6 +50,7 @@ type Builder struct {
 func New(view *mesh.View, scoper *scope.Scoper, rec *scope.Recorder) *Builder {
 	r := &run.Run{View: view, Scoper: scoper, Rec: rec}
 	b := &Builder{run: r, patcher: patch.New(r), commons: map[commonKey]*commonLists{}, lastClusters: map[commonKey]*builtClusters{}}
+	b.commonListeners = map[commonKey]listenerCache{}
 	b.alikeRoutes = map[commonKey]*route.Alike{}
 	b.listFans = map[xdslist.PartsKey]*run.Fan{}
 	b.clusters = cluster.New(r, b.patcher)

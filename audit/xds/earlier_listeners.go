@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/xds/listener"
 	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
 	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
@@ -43,10 +44,10 @@ func (b *Builder) keepListeners(members *scopeMembers, old earlierScope) {
 	if !canKeep || old.listeners == nil {
 		return
 	}
-	byKey := members.shared.common.listeners
-	key := b.listeners.KeyOf(members.scope, members.proxies[0])
+	variants := members.shared.common.listeners.variants(b.listeners.KeyOf(members.scope, members.proxies[0]))
+	sizes := listener.SizesOf(members.proxies[0])
 	hasMoved := xdslist.KeyOf(e.outbound.list(old.Resources.LDS)) != xdslist.KeyOf(old.Resources.LDS)
-	if byKey[key] != nil || hasMoved {
+	if variants.bySize[sizes] != nil || hasMoved {
 		return
 	}
 	kept := b.listenersOf(members.scope, old.listeners)
@@ -56,5 +57,5 @@ func (b *Builder) keepListeners(members *scopeMembers, old earlierScope) {
 		exclusion.Reason.Object = e.outbound.relocate(exclusion.Reason.Object)
 		kept.excluded = append(kept.excluded, exclusion)
 	}
-	byKey[key] = kept
+	variants.bySize[sizes] = kept
 }

@@ -1,7 +1,6 @@
 package xds
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -22,8 +21,7 @@ type GroupResult struct {
 // sizing is the listeners that weigh otherwise for some of a scope's proxies.
 type sizing struct {
 	resized []result.Resized
-	growth  int64  // sum of the differences
-	text    string // equal where resized is
+	growth  int64 // sum of the differences
 }
 
 // ownPart is what proxies have beside the scope's resources.
@@ -35,7 +33,10 @@ type ownPart struct {
 }
 
 // groupKey is equal for proxies of one workload with the same config.
-type groupKey struct{ workload, own, sizing, without string }
+type groupKey struct {
+	workload, own, without string
+	sizing                 *sizing // nil without outbound listeners
+}
 
 func (g *GroupResult) add(p *mesh.Proxy) {
 	g.Members = append(g.Members, p)
@@ -67,7 +68,7 @@ func (sh *shared) group(p *mesh.Proxy, own *ownPart, missing []*listener.Listene
 			g.weigh(t, r.Bytes)
 		}
 	}
-	weighs := &sizing{}
+	var weighs *sizing
 	if sh.listeners != nil {
 		weighs = sh.listeners.sizingFor(p)
 		g.Resized.LDS = weighs.resized
@@ -75,25 +76,30 @@ func (sh *shared) group(p *mesh.Proxy, own *ownPart, missing []*listener.Listene
 		sh.drop(g, missing)
 	}
 	without := append(append(slices.Clip(g.Without.LDS), ""), g.Without.RDS...)
-	return g, groupKey{g.Workload, own.text, weighs.text, strings.Join(without, "\x00")}
+	return g, groupKey{g.Workload, own.text, strings.Join(without, "\x00"), weighs}
 }
 
-// sizingFor tells which listeners weigh otherwise for a proxy.
+// sizingFor returns the listeners that have another size for a proxy. Equal results have the same address.
 func (ls *listeners) sizingFor(p *mesh.Proxy) *sizing {
 	own := listener.SizesOf(p)
-	known := ls.sizings[own]
-	if known == nil {
-		known = &sizing{}
-		for _, l := range ls.all {
-			if bytes := l.BytesFor(own); bytes != l.Bytes {
-				known.resized = append(known.resized, result.Resized{Name: l.Name, Bytes: bytes})
-				known.growth += bytes - l.Bytes
-				known.text += fmt.Sprintf("%q %d,", l.Name, bytes)
-			}
-		}
-		ls.sizings[own] = known
+	if known := ls.sizings[own]; known != nil {
+		return known
 	}
-	return known
+	found := &sizing{}
+	for _, l := range ls.all {
+		if bytes := l.BytesFor(own); bytes != l.Bytes {
+			found.resized = append(found.resized, result.Resized{Name: l.Name, Bytes: bytes})
+			found.growth += bytes - l.Bytes
+		}
+	}
+	for _, other := range ls.sizings {
+		if other.growth == found.growth && slices.Equal(other.resized, found.resized) {
+			found = other
+			break
+		}
+	}
+	ls.sizings[own] = found
+	return found
 }
 
 // drop leaves out the listeners of the pod's own address.

@@ -142,7 +142,7 @@ type commonKey struct {
 // commonLists are lists that such scopes share; nil: not made yet.
 type commonLists struct {
 	clusters, endpoints *list
-	listeners           map[listener.Key]*listeners
+	listeners           listenerCache
 	uses                *commonUses
 }
 
@@ -151,11 +151,11 @@ type commonLists struct {
 func (b *Builder) common(s *scope.Scope, p *mesh.Proxy) *commonLists {
 	key, alike := b.commonKeyOf(s, p)
 	if !alike {
-		return &commonLists{listeners: map[listener.Key]*listeners{}}
+		return &commonLists{listeners: b.zoneCacheOf(s, p).listeners}
 	}
 	known := b.commons[key]
 	if known == nil {
-		known = &commonLists{listeners: map[listener.Key]*listeners{}, uses: &commonUses{}}
+		known = &commonLists{listeners: b.commonListenersOf(key), uses: &commonUses{}}
 		b.commons[key] = known
 	}
 	overrides := s.Overrides()
@@ -167,7 +167,7 @@ func (b *Builder) common(s *scope.Scope, p *mesh.Proxy) *commonLists {
 	}
 	own := &commonLists{listeners: known.listeners, uses: known.uses}
 	if overrides.Settings || len(overrides.Services) > 0 || routesConnections {
-		own.listeners = map[listener.Key]*listeners{}
+		own.listeners = b.zoneCacheOf(s, p).listeners
 	}
 	return own
 }
@@ -178,7 +178,7 @@ func (b *Builder) alikeRoutesOf(s *scope.Scope) *route.Alike {
 	if common == nil || s.Kind != mesh.SidecarProxy {
 		return nil
 	}
-	key := commonKey{common: common, key: s.Key}
+	key := commonKey{common: common, key: routingKey(s.Key)}
 	key.key.Namespace, key.key.Domain = "", ""
 	if b.alikeRoutes[key] == nil {
 		b.alikeRoutes[key] = &route.Alike{}

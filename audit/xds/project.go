@@ -239,33 +239,20 @@ func (b *Builder) shareRouting(sh *shared, s *scope.Scope, p *mesh.Proxy) {
 		sortByName(list)
 		sh.use("lds", b.listOf(s, list))
 		slices.Sort(names)
-		b.addRoutes(sh, s, p, slices.Compact(names), b.routes.Gateway)
+		if !sh.omitsRoutes {
+			sh.use("rds", b.routesOf(sh, s, p, slices.Compact(names), b.routes.Gateway))
+		}
 	case mesh.WaypointProxy:
 		sh.use("lds", b.listOf(s, b.listeners.Waypoint(s, p)))
 	case mesh.SidecarProxy:
-		key := b.listeners.KeyOf(s, p)
-		sh.listeners = common.listeners[key]
-		if sh.listeners == nil {
-			excluded := b.run.Rec.During(func() { sh.listeners = b.listenersOf(s, b.listeners.Outbound(s, p)) })
-			sh.listeners.excluded = excluded
-			common.listeners[key] = sh.listeners
-		}
+		sh.listeners = b.outboundListeners(common.listeners, s, p)
 		if sh.listeners.isKept {
 			for _, exclusion := range sh.listeners.excluded {
 				b.run.Rec.Excluded(exclusion.Subject, exclusion.Reason)
 			}
 		}
 		sh.use("lds", sh.listeners.list)
-		sh.editable = map[string]bool{}
-		sh.routes = b.alikeRoutesOf(s)
-		b.addRoutes(sh, s, p, sh.listeners.names, func(s *scope.Scope, p *mesh.Proxy, name string) *result.Resource {
-			r := b.earlierRoute(sh, s, p, name)
-			if r == nil {
-				r = b.routes.Sidecar(s, p, name, sh.routes)
-				sh.editable[name] = b.routes.Editable(name)
-			}
-			return r
-		})
+		b.addSidecarRoutes(sh, s, p)
 	default:
 		panic(s.Kind)
 	}

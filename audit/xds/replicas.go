@@ -16,6 +16,7 @@ type replicaCache struct {
 	namespace string
 	inbound   map[replicaKey]*replicaInbound
 	outbound  map[commonKey]*replicaOutbound
+	zones     map[scope.Key]*zoneCache // by routingKey; all runs use it
 }
 
 type replicaKey struct {
@@ -36,7 +37,7 @@ type replicaOutbound struct {
 // replicasOf returns the cache for a proxy's namespace.
 func (b *Builder) replicasOf(p *mesh.Proxy) *replicaCache {
 	if b.replicas.inbound == nil || b.replicas.namespace != p.Namespace {
-		b.replicas = replicaCache{p.Namespace, map[replicaKey]*replicaInbound{}, map[commonKey]*replicaOutbound{}}
+		b.replicas = replicaCache{p.Namespace, map[replicaKey]*replicaInbound{}, map[commonKey]*replicaOutbound{}, map[scope.Key]*zoneCache{}}
 	}
 	return &b.replicas
 }

@@ -13,11 +13,30 @@ import (
 // routeFunc builds a route configuration. It returns nil if istiod sends none with that name.
 type routeFunc func(s *scope.Scope, p *mesh.Proxy, name string) *result.Resource
 
-// addRoutes adds a scope's route configurations, and divides their bytes among the services.
-func (b *Builder) addRoutes(sh *shared, s *scope.Scope, p *mesh.Proxy, names []string, build routeFunc) {
+// addSidecarRoutes adds the route configurations that a sidecar's listeners refer to. It builds them once for all zones.
+func (b *Builder) addSidecarRoutes(sh *shared, s *scope.Scope, p *mesh.Proxy) {
 	if sh.omitsRoutes {
 		return
 	}
+	cache := b.zoneCacheOf(s, p)
+	if cache.routes == nil {
+		cache.editable = map[string]bool{}
+		sh.routes = b.alikeRoutesOf(s)
+		cache.routes = b.routesOf(sh, s, p, sh.listeners.names, func(s *scope.Scope, p *mesh.Proxy, name string) *result.Resource {
+			r := b.earlierRoute(sh, s, p, name)
+			if r == nil {
+				r = b.routes.Sidecar(s, p, name, sh.routes)
+				cache.editable[name] = b.routes.Editable(name)
+			}
+			return r
+		})
+	}
+	sh.editable = cache.editable
+	sh.use("rds", cache.routes)
+}
+
+// routesOf builds a scope's route configurations, and divides their bytes among the services.
+func (b *Builder) routesOf(sh *shared, s *scope.Scope, p *mesh.Proxy, names []string, build routeFunc) *list {
 	var divided, others []*result.Resource
 	var fans []*run.Fan
 	for _, name := range names {
@@ -43,10 +62,8 @@ func (b *Builder) addRoutes(sh *shared, s *scope.Scope, p *mesh.Proxy, names []s
 		l.bytes += r.Bytes
 	}
 	sortByName(l.resources)
-	sh.use("rds", l)
-	for _, f := range fans {
-		sh.fans = append(sh.fans, TypeFan{"rds", f})
-	}
+	l.fans = append(l.fans, fans...)
+	return l
 }
 
 // fansOfList have the services' bytes in the virtual hosts that a route configuration shares with other scopes. Their rest

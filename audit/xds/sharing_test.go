@@ -20,6 +20,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/xds"
+	"github.com/mesh-audit/mesh-audit/internal/dev/bigmesh"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
@@ -98,6 +99,11 @@ func TestSharingOfPods(t *testing.T) {
 			undo()
 		}
 	}
+}
+
+func TestSharingOfLivedInCluster(t *testing.T) {
+	t.Parallel()
+	compareSharing(t, meshtest.Load(t, bigmesh.SmallLivedIn.Company().Manifests)[0], "as it is")
 }
 
 func compareChanged(t *testing.T, snap *snapshot.Snapshot, changes []site) {

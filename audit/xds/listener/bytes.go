@@ -78,7 +78,7 @@ func (t *tagged) growth(own Sizes) (tags, service int) {
 // KeyOf is what the outbound listeners of a scope's proxy depend on, beside what its
 // scope.Key tells.
 func (b *Builder) KeyOf(s *scope.Scope, p *mesh.Proxy) Key {
-	key := Key{policies: b.filters.OutboundKey(s, p), own: SizesOf(p)}
+	key := Key{policies: b.filters.OutboundKey(s, p)}
 	if b.aliasDomains()[p.Domain] {
 		key.domain = p.Domain
 	}
@@ -168,9 +168,8 @@ func providerSizes(provider *tracev3.Tracing_Http) []int {
 }
 
 // Key is what a scope's outbound listeners depend on of a proxy. Equal keys in scopes that
-// are alike: the same listeners, the same bytes.
+// are alike: the same listeners, apart from the Sizes in their tracing tags.
 type Key struct {
 	policies string
-	own      Sizes
 	domain   string // empty unless it changes server names
 }

@@ -19,7 +19,13 @@ import (
 // compete for a listener, so a namespace builds only the ports of its own hosts.
 type commonPorts struct {
 	known     map[int]bool
-	listeners []portListener // sorted by name
+	listeners []portListener                    // sorted by name
+	excluded  map[servicePort][]scope.Exclusion // each scope that reuses the port records them again
+}
+
+type servicePort struct {
+	service int // mesh.Service.Index
+	port    mesh.Port
 }
 
 type portListener struct {
@@ -29,14 +35,14 @@ type portListener struct {
 
 // commonPortsKey is what the listeners of a default scope depend on, apart from its overrides.
 type commonPortsKey struct {
-	scope scope.Key // without namespace and domain
+	scope scope.Key // for routing, without namespace and domain
 	shape string
 	proxy Key
 }
 
 // portState is the progress of one scope on one port.
 type portState struct {
-	isOwn    bool           // the scope overrides it, or has exclusions that each scope must record
+	isOwn    bool           // the scope overrides it
 	isReused bool           // commonPorts has its listeners
 	http     *listenerEntry // its wildcard listener, if further HTTP services add only their reasons
 	built    []*Listener
@@ -52,7 +58,7 @@ func (o *outboundBuilder) port(number int) *portState {
 }
 
 func (o *outboundBuilder) exclude(subject string, reason result.Reason) {
-	o.exclusions++
+	o.excluded = append(o.excluded, scope.Exclusion{Subject: subject, Reason: reason})
 	o.Rec.Excluded(subject, reason)
 }
 
@@ -60,10 +66,10 @@ func (o *outboundBuilder) findCommonPorts() {
 	if o.s.Overrides().Common == nil || len(o.s.Egress) == 0 || edits.NoShortcuts {
 		return
 	}
-	key := commonPortsKey{o.s.Key, o.shapeID, o.KeyOf(o.s, o.p)}
+	key := commonPortsKey{o.s.Key.ForRouting(), o.shapeID, o.KeyOf(o.s, o.p)}
 	key.scope.Namespace, key.scope.Domain = "", ""
 	if o.commonPorts[key] == nil {
-		o.commonPorts[key] = &commonPorts{known: map[int]bool{}}
+		o.commonPorts[key] = &commonPorts{known: map[int]bool{}, excluded: map[servicePort][]scope.Exclusion{}}
 	}
 	o.common = o.commonPorts[key]
 	for _, host := range overriddenHosts(o.s) {
@@ -105,6 +111,9 @@ func overriddenHosts(s *scope.Scope) []string {
 func (o *outboundBuilder) addUnlessCommon(a *addition) {
 	state := o.port(a.port.Number)
 	if state.isReused {
+		for _, e := range o.common.excluded[servicePort{a.service.Index, a.port}] {
+			o.Rec.Excluded(e.Subject, e.Reason)
+		}
 		return
 	}
 	isHTTP := a.port.Protocol.IsHTTP() && a.port.Protocol != mesh.HTTPProxy && a.service.Resolution != mesh.Alias
@@ -113,15 +122,16 @@ func (o *outboundBuilder) addUnlessCommon(a *addition) {
 		return
 	}
 	state.http = nil
-	exclusions := o.exclusions
+	o.excluded = nil
 	if o.canBind(o.p, a.bind.toPort, a.bind.primary(), a.port.Number, a.port.Protocol, true) {
 		o.addPort(*a)
 	} else {
 		o.exclude(a.service.Host, o.reserved(a.port.Number))
 	}
-	if o.exclusions > exclusions {
-		state.isOwn = true
-	} else if isHTTP && a.bind.primary() == "" {
+	switch isExcluded := len(o.excluded) > 0; {
+	case isExcluded && o.common != nil && !state.isOwn:
+		o.common.excluded[servicePort{a.service.Index, a.port}] = o.excluded
+	case !isExcluded && isHTTP && a.bind.primary() == "":
 		state.http = o.entries[listenerKey{o.wildcards[0], a.port.Number}]
 	}
 }
@@ -134,7 +144,7 @@ func (o *outboundBuilder) withCommonPorts(built []*Listener) []*Listener {
 	reused := make([]*Listener, 0, len(o.common.listeners))
 	for _, l := range o.common.listeners {
 		if o.port(l.port).isReused {
-			reused = append(reused, l.Listener)
+			reused = append(reused, o.Resize(l.Listener, o.own))
 		}
 	}
 	known := len(o.common.listeners)

@@ -1,6 +1,8 @@
 package listener
 
 import (
+	"slices"
+
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
@@ -14,16 +16,39 @@ type Listener struct {
 	Routes []string
 	// OwnAddress is the pod address whose own proxy does not get it (HL-1); empty: all get it.
 	OwnAddress string
-	// tags says where bytes depend on the proxy's own values (SIZE-15).
-	tags *tagged
+
+	built *builtListener      // nil if the size is the same for all proxies
+	sized map[int64]*Listener // this listener and its copies from Resize, by their bytes
 }
 
 // BytesFor is the listener's bytes for a proxy of the scope.
 func (l *Listener) BytesFor(own Sizes) int64 {
-	if l.tags == nil { // they are the same for all
+	if l.built == nil {
 		return l.Bytes
 	}
-	return l.tags.bytesFor(own)
+	return l.built.tags.bytesFor(own)
+}
+
+// Resize returns one of the builder's listeners with the size that it has for another proxy (SIZE-15). It makes one copy for each size.
+func (b *Builder) Resize(l *Listener, own Sizes) *Listener {
+	bytes := l.BytesFor(own)
+	if bytes == l.Bytes {
+		return l
+	}
+	if known := l.sized[bytes]; known != nil {
+		return known
+	}
+	if l.sized == nil {
+		l.sized = map[int64]*Listener{l.Bytes: l}
+	}
+	out := b.listenerOf(l.built, own)
+	out.Address = l.Address
+	out.OwnAddress = l.OwnAddress
+	out.Service = l.Service
+	out.Because = slices.Clone(l.Because) // the audit renumbers them in place
+	out.sized = l.sized
+	l.sized[bytes] = out
+	return out
 }
 
 type chainOrigins = map[*listenerv3.FilterChain]envoy.Origin

@@ -10,6 +10,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 )
 
 // builtListener is an outbound listener without what a scope adds; scopes share
@@ -35,7 +36,6 @@ type builtListener struct {
 // listenerUse is what a scope adds to the listener of one service.
 type listenerUse struct {
 	service    *scope.Service
-	bytes      int64
 	ownAddress string
 }
 
@@ -58,19 +58,22 @@ func (m *listenerMemo) keep(key string, l *builtListener) {
 	m.built[key] = l
 }
 
-// chainKey holds all that a TCP filter chain for one server name is built from.
+// chainKey holds all that a TCP filter chain for one server name, or for all connections, is built from.
 type chainKey struct {
 	shape, filters, serverName string
 	port                       int
 }
 
-// sharedChain builds the filter chain for a service's server name once. It returns nil for other chains.
-func (o *outboundBuilder) sharedChain(c *chain, port int) *listenerv3.FilterChain {
+// sharedChain builds the filter chain for a service's server name once, and likewise the TCP chain that the listeners of
+// all its endpoints have. It returns nil for other chains.
+func (o *outboundBuilder) sharedChain(c *chain, e *listenerEntry) *listenerv3.FilterChain {
 	matchesOneName := len(c.sni) == 1 && len(c.cidrs) == 0 && !c.matchesAll()
-	if c.key == "" || !matchesOneName {
+	isOfEndpoint := e.ownAddress != "" && c.http == nil && c.matchesAll()
+	isShared := matchesOneName || isOfEndpoint && !edits.NoShortcuts
+	if c.key == "" || !isShared {
 		return nil
 	}
-	memo, key := &o.listeners, chainKey{o.shapeID, c.key, c.sni[0], port}
+	memo, key := &o.listeners, chainKey{o.shapeID, c.key, strings.Join(c.sni, ","), e.port.Number}
 	if known := memo.chains[key]; known != nil {
 		return known
 	}
@@ -138,18 +141,18 @@ func (o *outboundBuilder) memoKey(e *listenerEntry) (string, bool) {
 	return k.String(), true
 }
 
-// listenerOf is a built listener in the scope; nil: it was removed.
-func (o *outboundBuilder) listenerOf(built *builtListener) *Listener {
+// listenerOf is a built listener with the sizes of a proxy; nil: it was removed.
+func (b *Builder) listenerOf(built *builtListener, own Sizes) *Listener {
 	if built.name == "" {
 		return nil
 	}
-	out := &Listener{Routes: built.routes, tags: built.tags}
+	out := &Listener{Routes: built.routes, built: built}
 	out.Name, out.Digest, out.Message, out.Contributions = built.name, built.digest, built.message, built.growth
 	out.Objects = built.objects
-	out.Bytes = built.tags.bytesFor(o.own)
-	out.Parts = built.partsFor(o.own, out.Bytes)
+	out.Bytes = built.tags.bytesFor(own)
+	out.Parts = built.partsFor(own, out.Bytes)
 	if len(built.extensions) > 0 {
-		o.filters.NoteDiscovered(&out.Resource, built.extensions)
+		b.filters.NoteDiscovered(&out.Resource, built.extensions)
 	}
 	return out
 }

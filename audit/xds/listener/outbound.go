@@ -75,9 +75,9 @@ type outboundBuilder struct {
 	conventional bool
 	wildcards    []string // read-only
 
-	ports      map[int]*portState
-	common     *commonPorts // nil if the scope shares no listeners
-	exclusions int          // the calls of exclude
+	ports    map[int]*portState
+	common   *commonPorts      // nil if the scope shares no listeners
+	excluded []scope.Exclusion // since addUnlessCommon started on a service port
 }
 
 type listenerKey struct {

@@ -30,7 +30,7 @@ func (o *outboundBuilder) build(e *listenerEntry) *Listener {
 	key, shared := o.memoKey(e)
 	built := o.listeners.built[key]
 	if !shared || built == nil {
-		built = o.measure(o.message(e, o.catchAllFilters()))
+		built = o.measure(o.message(e))
 		if shared {
 			o.listeners.keep(key, built)
 		}
@@ -39,11 +39,11 @@ func (o *outboundBuilder) build(e *listenerEntry) *Listener {
 		return nil
 	}
 	because := slices.Concat(e.because, built.patched)
-	use := listenerUse{o.s.Service(e.service), built.tags.bytesFor(o.own), e.ownAddress}
+	use := listenerUse{o.s.Service(e.service), e.ownAddress}
 	if known := built.inScopes[use]; known != nil && !e.several && slices.Equal(known.Because, because) {
-		return known
+		return o.Resize(known, o.own)
 	}
-	out := o.listenerOf(built)
+	out := o.listenerOf(built, o.own)
 	out.OwnAddress = e.ownAddress
 	out.Because = because
 	if e.several {
@@ -71,9 +71,8 @@ func outline(e *listenerEntry) *Listener {
 	return l
 }
 
-// message makes an entry's Envoy message; fallthrough filters are for the
-// default chain.
-func (o *outboundBuilder) message(e *listenerEntry, fallThrough []*listenerv3.Filter) (*listenerv3.Listener, map[*listenerv3.FilterChain]envoy.Origin) {
+// message makes an entry's Envoy message.
+func (o *outboundBuilder) message(e *listenerEntry) (*listenerv3.Listener, chainOrigins) {
 	port := e.port.Number
 	l := &listenerv3.Listener{
 		Name:                             listenerName(e.bind.primary(), port),
@@ -98,26 +97,24 @@ func (o *outboundBuilder) message(e *listenerEntry, fallThrough []*listenerv3.Fi
 	origins := make(chainOrigins, len(e.chains))
 	extensions := o.filters.NetworkExtensions(o.p, filter.Outbound, port)
 	for _, c := range e.chains {
-		if shared := o.sharedChain(c, port); shared != nil {
-			origins[shared] = c.origin
-			l.FilterChains = append(l.FilterChains, shared)
-			continue
-		}
-		fc := &listenerv3.FilterChain{TransportSocketConnectTimeout: o.connectTimeout()}
-		if c.from != nil {
-			fc.Metadata = route.ConfigMetadata(c.from, "virtual-service")
-		}
-		if c.http != nil {
-			fc.Filters = append(extensions, envoy.NetworkFilter(envoy.ConnectionManager, envoy.ToAny(o.filters.ConnectionManager(o.s, o.p, o.options(c.http, l.Name, port)))))
-			extensions = nil // istiod gives them to the first chain only
-		} else {
-			fc.Filters = c.filters()
+		fc := o.sharedChain(c, e)
+		if fc == nil {
+			fc = &listenerv3.FilterChain{TransportSocketConnectTimeout: o.connectTimeout(), FilterChainMatch: c.match()}
+			if c.from != nil {
+				fc.Metadata = route.ConfigMetadata(c.from, "virtual-service")
+			}
+			if c.http != nil {
+				manager := o.filters.ConnectionManager(o.s, o.p, o.options(c.http, l.Name, port))
+				fc.Filters = append(extensions, envoy.NetworkFilter(envoy.ConnectionManager, envoy.ToAny(manager)))
+				extensions = nil // istiod gives them to the first chain only
+			} else {
+				fc.Filters = c.filters()
+			}
 		}
 		origins[fc] = c.origin
 		if c.matchesAll() {
 			l.DefaultFilterChain = fc
 		} else {
-			fc.FilterChainMatch = c.match()
 			l.FilterChains = append(l.FilterChains, fc)
 		}
 	}
@@ -126,7 +123,7 @@ func (o *outboundBuilder) message(e *listenerEntry, fallThrough []*listenerv3.Fi
 		l.DefaultFilterChain = &listenerv3.FilterChain{
 			FilterChainMatch: &listenerv3.FilterChainMatch{},
 			Name:             envoy.PassthroughChain,
-			Filters:          fallThrough,
+			Filters:          o.catchAllFilters(),
 		}
 	case len(l.FilterChains) == 0:
 		l.FilterChains, l.DefaultFilterChain = []*listenerv3.FilterChain{l.DefaultFilterChain}, nil
@@ -240,7 +237,10 @@ func (o *outboundBuilder) measure(l *listenerv3.Listener, origins map[*listenerv
 	}
 	decoded := o.decodeListener(l, origins)
 	built := &builtListener{patched: patched, name: l.Name, parts: decoded.parts, digest: o.Digests.Listener(l)}
-	built.routes, built.message = envoy.RouteNames(built.parts), o.Retained(l)
+	built.routes = envoy.RouteNames(built.parts)
+	pooled := &result.Resource{Name: l.Name, Parts: built.parts, Digest: built.digest, Message: o.Retained(l)}
+	o.Pool.InternComposite([]*result.Resource{pooled}) // before Resize copies the reference
+	built.message = pooled.Message
 	if o.filters.MayDiscover() {
 		built.extensions = decoded.extensions
 	}
