@@ -160,6 +160,11 @@ func (a *Analyzer) WithClusters(p *Proxy, clusters []*clusterv3.Cluster, assignm
 	return out
 }
 
+// ClusterMessages returns the cluster and the load assignment with a name. Either can be nil.
+func (p *Proxy) ClusterMessages(name string) (*clusterv3.Cluster, *endpointv3.ClusterLoadAssignment) {
+	return p.clusters.get(name), p.assignments.get(name)
+}
+
 // ClusterIdentity is equal for proxies from Load that share all their cluster and endpoint messages. It is 0 for other proxies.
 func (p *Proxy) ClusterIdentity() uint64 { return p.clusterIdentity }
 

@@ -30,7 +30,13 @@ type reference struct {
 	*Proxy
 	// users has the filter chains and virtual hosts that can select a cluster, by its host. It is built on first use.
 	users map[string][]chainUse
-	http  []chainUse // the chains that use route configurations
+	http  []routedChain
+}
+
+// routedChain is a filter chain that uses a route configuration.
+type routedChain struct {
+	chainUse
+	routes *table // nil if it is missing
 }
 
 // anyHost is the key in reference.users for those that can select every cluster.
@@ -170,8 +176,9 @@ func (v *variationFinder) indexUsers() {
 			if analysis.manager == nil {
 				continue
 			}
-			ref.http = append(ref.http, use)
-			if routes := ref.routesOf(analysis.manager); routes != nil {
+			routes := ref.routesOf(analysis.manager)
+			ref.http = append(ref.http, routedChain{use, routes})
+			if routes != nil {
 				for _, host := range routes.message.GetVirtualHosts() {
 					ref.addUser(chainUse{ref.Proxy, l, c, host}, targetsOf(host))
 				}
@@ -238,8 +245,13 @@ func (v *variationFinder) addChains(p *Proxy, listeners, others []*listener) boo
 
 // compareRoutes reads the filter chains of the reference, because compareListeners has added all others.
 func (v *variationFinder) compareRoutes() bool {
-	for _, use := range v.reference.http {
-		usual, own := v.reference.routesOf(use.chain.manager), v.proxy.routesOf(use.chain.manager)
+	isSame := map[*table]bool{} // the listeners of a headless Service's endpoints all use one route configuration
+	for _, routed := range v.reference.http {
+		use, usual := routed.chainUse, routed.routes
+		if isSame[usual] {
+			continue
+		}
+		own := v.proxy.routesOf(use.chain.manager)
 		if usual == nil || own == nil {
 			v.differing = append(v.differing, use)
 			continue
@@ -251,9 +263,11 @@ func (v *variationFinder) compareRoutes() bool {
 			return false
 		}
 		removed, added := xdslist.At(before, delta.Removed), xdslist.At(after, delta.Added)
+		known := len(v.differing)
 		v.addHosts(use, removed, added)
 		use.proxy = v.proxy
 		v.addHosts(use, added, removed)
+		isSame[usual] = len(v.differing) == known
 	}
 	return true
 }

@@ -20,7 +20,10 @@ const (
 // A cluster that a route still leads to by its old name is lost, not moved, and
 // one that a route led to before it was there is gained.
 func (c *comparer) moves(x *pairView, list []*found) []*found {
-	if !slices.ContainsFunc(list, func(f *found) bool { return f.Kind == result.Gained }) {
+	has := func(kind result.ChangeKind) bool {
+		return slices.ContainsFunc(list, func(f *found) bool { return f.Kind == kind })
+	}
+	if !has(result.Gained) || !has(result.Lost) {
 		return list
 	}
 	lost, gained := map[string][]*found{}, map[string][]*found{}

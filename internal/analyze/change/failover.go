@@ -54,9 +54,8 @@ func (a *Analysis) warnLostEndpoints(warned map[string]bool) {
 				Text: fmt.Sprintf("failover was compared for only the first %d proxy configurations", maxFailoverClients)})
 			return
 		}
-		old, current := base.Failovers(before), head.Failovers(after)
 		for _, cluster := range candidates {
-			loss := lostFailover(old[cluster], current[cluster])
+			loss := lostFailover(base.Failover(before, cluster), head.Failover(after, cluster))
 			if loss == "" {
 				continue
 			}

@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
+	"github.com/mesh-audit/mesh-audit/internal/dev/bigmesh"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 	shortcuts "github.com/mesh-audit/mesh-audit/internal/shared/edits"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
@@ -107,6 +108,26 @@ func TestShortcutsChangeNoReportOfTeams(t *testing.T) {
 		for edit, head := range sides[1:] {
 			checkShortcuts(t, fmt.Sprintf("seed %d, edit %d", seed, edit), sides[0], head)
 		}
+	}
+}
+
+func TestShortcutsChangeNoReportOfLivedInCluster(t *testing.T) {
+	meshtest.ShareShortLists(t)
+	base := bigmesh.SmallLivedIn.Company().Manifests
+	const exporter = "metadata: {name: node-exporter,"
+	heads := map[string]string{
+		"route":    strings.Replace(base, "}}], timeout: 10s", ", subset: missing}}], timeout: 10s", 1),
+		"exportTo": strings.Replace(base, exporter, exporter+" annotations: {networking.istio.io/exportTo: '.'},", 1),
+		"Sidecar":  base + meshtest.Object("Sidecar", "shop-0/default", "egress: [{hosts: [./*, istio-system/*, kube-system/*]}]"),
+		"entry": base + meshtest.Object("ServiceEntry", "egress/nodes", "hosts: [nodes.example]", "addresses: [172.31.0.2]",
+			"ports: [{number: 9100, name: tcp, protocol: TCP}]"),
+	}
+	for name, head := range heads {
+		if head == base {
+			t.Fatalf("%s: the edit changes nothing", name)
+		}
+		sides := meshtest.Load(t, base, head)
+		checkShortcuts(t, name, sides[0], sides[1])
 	}
 }
 

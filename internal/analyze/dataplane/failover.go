@@ -21,32 +21,14 @@ type Failover struct {
 	Detects   bool // the cluster has outlier detection
 }
 
-// Failovers returns the failover of each outbound Envoy cluster of a pod's proxy, by name. The result is read-only.
-func (n *Network) Failovers(pod *Pod) map[string]Failover {
-	identity := n.Envoy(pod, calls.Outbound).ClusterIdentity()
-	if known := n.failovers.byProxy[identity]; known != nil && identity != 0 {
-		return known
+// Failover returns the failover of one outbound Envoy cluster of a pod's proxy. The result is read-only.
+func (n *Network) Failover(pod *Pod, cluster string) Failover {
+	c, assignment := n.Envoy(pod, calls.Outbound).ClusterMessages(cluster)
+	key := failoverKey{c, cmp.Or(assignment, c.GetLoadAssignment())}
+	if _, isKnown := n.failovers[key]; !isKnown && c != nil {
+		n.failovers[key] = failoverOf(c, key.assignment)
 	}
-	_, load := n.configs.source(pod.proxy, false)
-	resources, assignments := load(), map[string]*endpointv3.ClusterLoadAssignment{}
-	for _, assignment := range messages[*endpointv3.ClusterLoadAssignment](resources.EDS) {
-		assignments[assignment.GetClusterName()] = assignment
-	}
-	all := map[string]Failover{}
-	for _, c := range messages[*clusterv3.Cluster](resources.CDS) {
-		key := failoverKey{c, cmp.Or(assignments[c.GetName()], c.GetLoadAssignment())}
-		if _, known := n.failovers.byCluster[key]; !known {
-			n.failovers.byCluster[key] = failoverOf(c, key.assignment)
-		}
-		all[c.GetName()] = n.failovers.byCluster[key]
-	}
-	n.failovers.byProxy[identity] = all
-	return all
-}
-
-type failoverCache struct {
-	byProxy   map[uint64]map[string]Failover // by calls.Proxy.ClusterIdentity
-	byCluster map[failoverKey]Failover
+	return n.failovers[key]
 }
 
 type failoverKey struct {

@@ -27,14 +27,19 @@ type outboundComparer struct {
 	compared                       map[[4]xdslist.Key[*result.Resource]]bool // see addClusters
 	clusters, endpoints, listeners xdslist.Pairs[result.Resource]
 	routes                         xdslist.Comparer
-	// routed has the unchanged listeners that use route configurations, for each pair of lists that has been compared.
-	routed map[[2]xdslist.Key[*result.Resource]][]*result.Resource
+	// Listeners that differ only in the size of their tracing tags have the same message. One of them represents the others.
+	byMessage       map[any]*result.Resource
+	representatives xdslist.Segments[*result.Resource, []*result.Resource]
+	routed          xdslist.Segments[*result.Resource, map[string][]*result.Resource] // by route configuration
+	comparedLists   map[[2]xdslist.Key[*result.Resource]][]*result.Resource           // see addListeners
+	marked          map[*result.Resource]bool                                         // listeners without a wildcard address that are in the Impact
 }
 
 func newOutboundComparer(x *Impact) *outboundComparer {
 	return &outboundComparer{
 		Impact: x, byEndpoints: map[any]bool{}, hosts: map[string]bool{}, affected: map[string]bool{},
-		compared: map[[4]xdslist.Key[*result.Resource]]bool{}, routed: map[[2]xdslist.Key[*result.Resource]][]*result.Resource{},
+		compared: map[[4]xdslist.Key[*result.Resource]]bool{}, comparedLists: map[[2]xdslist.Key[*result.Resource]][]*result.Resource{},
+		byMessage: map[any]*result.Resource{}, marked: map[*result.Resource]bool{},
 	}
 }
 
@@ -51,41 +56,68 @@ func (c *outboundComparer) addScope(before, after *result.Resources) bool {
 		}
 		routes[old.Name] = c.affectedDomains(old, current)
 	}
-	routed, isBounded := c.addListeners(before.LDS, after.LDS)
-	for _, listener := range routed {
-		for _, name := range envoy.RouteNames(listener.Parts) {
-			isBounded = isBounded && c.addListener(listener, routes[name])
+	listeners, isBounded := c.addListeners(before.LDS, after.LDS)
+	for _, segment := range c.routed.Of(listeners, byRouteName) {
+		for name, routed := range segment {
+			domains := routes[name]
+			for _, listener := range routed {
+				isBounded = isBounded && c.addListener(listener, domains)
+			}
 		}
 	}
 	return isBounded
 }
 
-// addListeners marks the listeners that differ or lead directly to an affected cluster. It returns the others that use routes.
-func (c *outboundComparer) addListeners(before, after []*result.Resource) (routed []*result.Resource, ok bool) {
-	key := [2]xdslist.Key[*result.Resource]{xdslist.KeyOf(before), xdslist.KeyOf(after)}
-	if known, isCompared := c.routed[key]; isCompared {
-		return known, true
-	}
-	isAffected := func(chain result.Part) bool { return c.leadsToAny(&chain, c.affected) }
-	isIrrelevant := func(old, current *result.Resource) bool {
-		return sameResource(old, current) && !slices.ContainsFunc(current.Parts, isAffected) && len(envoy.RouteNames(current.Parts)) == 0
-	}
-	for old, current := range xdslist.ByName(c.listeners.Candidates(before, after, xdslist.NameOf, isIrrelevant)) {
-		if !sameResource(old, current) || slices.ContainsFunc(current.Parts, isAffected) {
-			if !c.addListener(old, []string{"*"}) || !c.addListener(current, []string{"*"}) {
-				return nil, false
-			}
-		} else if len(envoy.RouteNames(current.Parts)) > 0 {
-			routed = append(routed, current)
+func byRouteName(listeners []*result.Resource) map[string][]*result.Resource {
+	byName := map[string][]*result.Resource{}
+	for _, listener := range listeners {
+		for _, name := range envoy.RouteNames(listener.Parts) {
+			byName[name] = append(byName[name], listener)
 		}
 	}
-	c.routed[key] = routed
-	return routed, true
+	return byName
+}
+
+// addListeners marks the listeners that differ or lead directly to an affected cluster. It returns the representatives of after.
+func (c *outboundComparer) addListeners(before, after []*result.Resource) (listeners []*result.Resource, isBounded bool) {
+	key := [2]xdslist.Key[*result.Resource]{xdslist.KeyOf(before), xdslist.KeyOf(after)}
+	if known, isCompared := c.comparedLists[key]; isCompared {
+		return known, true
+	}
+	before = xdslist.Convert(&c.representatives, before, c.represent)
+	after = xdslist.Convert(&c.representatives, after, c.represent)
+	isAffected := func(chain result.Part) bool { return c.leadsToAny(&chain, c.affected) }
+	isSpared := func(old, current *result.Resource) bool {
+		return sameResource(old, current) && !slices.ContainsFunc(current.Parts, isAffected)
+	}
+	all := []string{"*"}
+	for old, current := range xdslist.ByName(c.listeners.Candidates(before, after, xdslist.NameOf, isSpared)) {
+		if isSpared(old, current) {
+			continue
+		}
+		if !c.addListener(old, all) || !c.addListener(current, all) {
+			return nil, false
+		}
+	}
+	c.comparedLists[key] = after
+	return after, true
+}
+
+// represent replaces each listener with the first one that had its message.
+func (c *outboundComparer) represent(listeners []*result.Resource) []*result.Resource {
+	out := make([]*result.Resource, len(listeners))
+	for i, r := range listeners {
+		if r.Message == nil || c.byMessage[r.Message] == nil {
+			c.byMessage[r.Message] = r
+		}
+		out[i] = c.byMessage[r.Message]
+	}
+	return out
 }
 
 // addListener marks some domains of a listener, which can be nil. It returns false if the listener takes connections for any port.
 func (c *outboundComparer) addListener(r *result.Resource, domains []string) bool {
-	if r == nil || len(domains) == 0 {
+	if r == nil || len(domains) == 0 || c.marked[r] {
 		return true
 	}
 	l, _ := r.Message.(*listenerv3.Listener)
@@ -96,17 +128,20 @@ func (c *outboundComparer) addListener(r *result.Resource, domains []string) boo
 	for _, more := range l.GetAdditionalAddresses() {
 		addresses = append(addresses, more.GetAddress())
 	}
+	hasWildcard := false
 	for _, a := range addresses {
 		address, err := netip.ParseAddr(a.GetSocketAddress().GetAddress())
 		port := int(a.GetSocketAddress().GetPortValue())
+		if err == nil && !address.IsUnspecified() {
+			c.targets[hostPort{address.Unmap().String(), port}] = true
+			continue
+		}
+		hasWildcard = true
 		for _, domain := range domains {
-			if err == nil && !address.IsUnspecified() {
-				c.targets[hostPort{address.Unmap().String(), port}] = true
-				break
-			}
 			c.addDomain(domain, port)
 		}
 	}
+	c.marked[r] = !hasWildcard
 	return true
 }
 

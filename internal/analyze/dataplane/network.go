@@ -31,7 +31,7 @@ type Network struct {
 	istiods      map[*mesh.View]netpol.Peer
 	rejections   rejectionCache
 	startup      *startupState
-	failovers    failoverCache
+	failovers    map[failoverKey]Failover
 	balancers    balancerCache
 	clusterUses  map[clusterUse]bool // see Uses
 
@@ -58,7 +58,7 @@ func FromAudit(m *mesh.Mesh, audit *result.Audit) *Network {
 		Analyzer:   calls.NewAnalyzer(),
 		balancers:  balancerCache{map[servicePort]*Balancer{}, Balancers{}},
 		startup:    newStartupState(),
-		failovers:  failoverCache{map[uint64]map[string]Failover{}, map[failoverKey]Failover{}},
+		failovers:  map[failoverKey]Failover{},
 		configs:    newConfigCache(audit),
 		registries: map[*mesh.View]*registry{},
 		ztunnels:   map[*mesh.View]*ztunnelState{},

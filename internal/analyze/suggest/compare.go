@@ -117,7 +117,7 @@ func (c *comparison) unshadowed() {
 		}
 		for i := range r.Parts {
 			part := &r.Parts[i]
-			if part.Service != "" && len(targetHosts(part)) > 0 && !hasDestinations(before, part.To) {
+			if part.Service != "" && !hasDestinations(before, part.To, i) && len(targetHosts(part)) > 0 {
 				c.report("listener "+r.Name, c.contributors(before))
 				break
 			}
@@ -126,9 +126,10 @@ func (c *comparison) unshadowed() {
 }
 
 // hasDestinations reports whether a filter chain of a listener has exactly these destinations.
-func hasDestinations(listener *result.Resource, destinations []string) bool {
+// The search starts at the position where the chain is expected.
+func hasDestinations(listener *result.Resource, destinations []string, start int) bool {
 	for i := range listener.Parts {
-		if slices.Equal(listener.Parts[i].To, destinations) {
+		if slices.Equal(listener.Parts[(start+i)%len(listener.Parts)].To, destinations) {
 			return true
 		}
 	}

@@ -50,3 +50,9 @@ func TestConcurrentStagesChangeNoReport(t *testing.T) {
 	company := bigmesh.NewCompany(20, 1)
 	checkShortcuts(t, company.Manifests+company.Habits, company.Traffic, Options{SidecarsOnly: true})
 }
+
+func TestSharedZonesChangeNoReport(t *testing.T) {
+	meshtest.ShareShortLists(t)
+	company := bigmesh.SmallLivedIn.Company()
+	checkShortcuts(t, company.Manifests, company.Traffic, Options{SidecarsOnly: true})
+}
