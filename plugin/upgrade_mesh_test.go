@@ -215,8 +215,10 @@ func (m upgradeMesh) pod(w upgradeWorkload, address string) string {
 		labels = append(labels, "service.istio.io/canonical-name: "+w.name, "service.istio.io/canonical-revision: latest")
 		annotations = append(annotations, "istio.io/rev: "+m.running)
 		env := "{name: ISTIO_META_CLUSTER_ID, value: Kubernetes}, {name: PROXY_CONFIG, value: '" + m.proxyConfig(m.running) + "'}"
-		if name, value, found := strings.Cut(m.ofNew(m.running, m.proxyMetadata), ":"); found {
-			env += ", {name: " + name + ", value: " + value + "}"
+		for variable := range strings.SplitSeq(m.ofNew(m.running, m.proxyMetadata), ",") {
+			if name, value, found := strings.Cut(variable, ":"); found {
+				env += ", {name: " + name + ", value: " + value + "}"
+			}
 		}
 		containers = append(containers, fmt.Sprintf(`{name: istio-proxy, image: "istio/proxyv2:%s", args: [proxy, %s], env: [%s]}`,
 			revisionVersions[m.running], w.role, env))

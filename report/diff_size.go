@@ -8,6 +8,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/report/htmlreport"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -31,7 +32,11 @@ func (v *diffView) sizeText(c *result.SizeChange, direction string) string {
 	if len(c.Inputs) == 0 || v.inputs[c.Inputs[0]] == nil {
 		return text
 	}
-	text += " because of " + sizeCause(v.inputs[c.Inputs[0]])
+	cause := sizeCause(v.inputs[c.Inputs[0]])
+	if move := effect.MoveWithSettings(v.Diff, c.Inputs[:1]); move != nil {
+		cause = settingsText(move)
+	}
+	text += " because of " + cause
 	if len(c.Inputs) > 1 {
 		text += " and " + count(len(c.Inputs)-1, "other change", "other changes")
 	}

@@ -62,7 +62,8 @@ func (v *diffView) forgotten() []string {
 		if isEditable && isForgotten(blocker.Object) && !reachesPod {
 			objects = append(objects, blocker.Object)
 		}
-		if c.After.Reason == "NoSuchHost" || c.After.Reason == "NoServicePort" { // the clients use the old address
+		usesOldAddress := c.After.Reason == "NoSuchHost" || c.After.Reason == "NoServicePort"
+		if usesOldAddress || v.losesWebhookServer(c) {
 			for _, known := range c.KnownClients {
 				switch known.Object.Kind {
 				case "AuthorizationPolicy":
@@ -81,6 +82,13 @@ func (v *diffView) forgotten() []string {
 		}
 	}
 	return distinct(append(mapped(slices.DeleteFunc(objects, result.Ref.IsZero), refText), observed...))
+}
+
+// losesWebhookServer reports whether the API server's request fails only because the change removes resources.
+func (v *diffView) losesWebhookServer(c *result.CallChange) bool {
+	isWebhook := func(k result.KnownClient) bool { return strings.HasSuffix(k.Object.Kind, "WebhookConfiguration") }
+	isKept := func(id string) bool { return v.inputs[id] == nil || !v.inputs[id].Head.IsZero() }
+	return c.After.Reason == "NoEndpoints" && slices.ContainsFunc(c.KnownClients, isWebhook) && !slices.ContainsFunc(c.Causes, isKept)
 }
 
 // referringKinds are the kinds that refer to other resources by name, port or label.

@@ -8,20 +8,29 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	meshconfig "istio.io/api/mesh/v1alpha1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/revisions"
 )
 
-// Move gives a pod the proxy that it has after a restart on another revision, and reports whether that revision is installed.
+const versionVariable = "ISTIO_META_ISTIO_VERSION"
+
+// Move gives a pod the proxy that it has after a restart on a revision, and reports whether that revision is installed.
 // It replaces what the revision's version and mesh configuration determine, and keeps the rest, which comes from the injector's
 // templates. The template of the pod's workload can be nil. A shallow copy of a snapshot's row is safe to pass.
+// A pod that stays on its revision keeps its image and variables if they are equivalent. An input without istiod is assumed to have it.
 func (e *Enrollment) Move(pod, template *snapshot.Pod, from, to string) bool {
-	if _, isInstalled := e.c.mesh.revisions[to]; !isInstalled {
+	_, isInstalled := e.c.mesh.revisions[to]
+	if !isInstalled && (from != to || len(e.c.mesh.revisions) > 0) {
 		return false
 	}
 	written := &snapshot.ProxyContainer{} // the fields that the pod's own manifest sets take precedence
@@ -29,10 +38,14 @@ func (e *Enrollment) Move(pod, template *snapshot.Pod, from, to string) bool {
 		written = template.Proxy
 	}
 	proxy := *pod.Proxy
-	proxy.Env = e.movedEnvironment(pod, written.Env, from, to)
-	if pod.Annotations["sidecar.istio.io/proxyImage"] == "" && cmp.Or(written.Image, "auto") == "auto" {
-		proxy.Image = withTag(proxy.Image, e.c.mesh.versions[to])
-		proxy.Env = slices.DeleteFunc(proxy.Env, func(v snapshot.EnvVar) bool { return v.Name == "ISTIO_META_ISTIO_VERSION" })
+	if env := e.movedEnvironment(pod, written.Env, from, to); from != to || !e.sameEnvironment(env, proxy.Env) {
+		proxy.Env = env
+	}
+	version := cmp.Or(e.version, e.c.mesh.versions[to])
+	hasOwnImage := pod.Annotations["sidecar.istio.io/proxyImage"] != "" || cmp.Or(written.Image, "auto") != "auto"
+	if !hasOwnImage && (from != to || hasOtherVersion(&proxy, version)) {
+		proxy.Image = withTag(proxy.Image, version)
+		proxy.Env = slices.DeleteFunc(slices.Clone(proxy.Env), func(v snapshot.EnvVar) bool { return v.Name == versionVariable })
 	}
 	if slices.Contains(proxy.Args, result.Sidecar) {
 		if native := e.c.mesh.of(to).nativeSidecars; native != "" && pod.Annotations["sidecar.istio.io/nativeSidecar"] == "" {
@@ -41,6 +54,9 @@ func (e *Enrollment) Move(pod, template *snapshot.Pod, from, to string) bool {
 		updateTunnelLabel(pod, &proxy)
 	}
 	pod.Proxy = &proxy
+	if from == to {
+		return true
+	}
 	pod.Annotations = labels.Merge(pod.Annotations, labels.Set{labelRevision: to})
 	var status map[string]any
 	if json.Unmarshal([]byte(pod.Annotations[revisions.StatusKey]), &status) == nil && status != nil {
@@ -49,6 +65,54 @@ func (e *Enrollment) Move(pod, template *snapshot.Pod, from, to string) bool {
 		pod.Annotations[revisions.StatusKey] = string(text)
 	}
 	return true
+}
+
+// hasOtherVersion is false if either version is unknown.
+func hasOtherVersion(proxy *snapshot.ProxyContainer, version string) bool {
+	tag := pilotVersion(&corev1.Container{Image: proxy.Image})
+	if i := slices.IndexFunc(proxy.Env, func(v snapshot.EnvVar) bool { return v.Name == versionVariable }); i >= 0 {
+		tag = proxy.Env[i].Value
+	}
+	own, isOwnKnown := mesh.ParseVersion(tag)
+	other, isOtherKnown := mesh.ParseVersion(version)
+	return isOwnKnown && isOtherKnown && own != other
+}
+
+// sameEnvironment ignores the order of variables, and the way in which PROXY_CONFIG is written.
+func (e *Enrollment) sameEnvironment(a, b []snapshot.EnvVar) bool {
+	normalized := func(env []snapshot.EnvVar) map[string]snapshot.EnvVar {
+		variables := map[string]snapshot.EnvVar{}
+		for _, v := range env {
+			if v.Name == "PROXY_CONFIG" {
+				v.Value = e.normalizedConfig(v.Value)
+			}
+			if v.Value+v.From != "" {
+				variables[v.Name] = v
+			}
+		}
+		return variables
+	}
+	return maps.Equal(normalized(a), normalized(b))
+}
+
+// normalizedConfig omits the fields with default values, as the injector does (Istio pkg/kube/inject/template.go, cleanProxyConfig).
+func (e *Enrollment) normalizedConfig(text string) string {
+	if known, isKnown := e.configs[text]; isKnown {
+		return known
+	}
+	config := &meshconfig.ProxyConfig{}
+	if protojson.Unmarshal([]byte(text), config) != nil {
+		return text
+	}
+	mesh.DefaultProxyConfig().ProtoReflect().Range(func(field protoreflect.FieldDescriptor, value protoreflect.Value) bool {
+		if config.ProtoReflect().Get(field).Equal(value) {
+			config.ProtoReflect().Clear(field)
+		}
+		return true
+	})
+	encoded, _ := proto.MarshalOptions{Deterministic: true}.Marshal(config) // it was decoded from JSON
+	e.configs[text] = string(encoded)
+	return e.configs[text]
 }
 
 // movedEnvironment replaces the variables that come from the mesh configuration, except for the written ones.

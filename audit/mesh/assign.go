@@ -51,7 +51,9 @@ func (a *assignment) viewFor(pod *snapshot.Pod, env map[string]string) *View {
 	}
 	view := a.find(DefaultRevision)
 	if view == nil {
-		view = a.views[0]
+		// An istiod that a change only leaves behind has no new proxies.
+		isCurrent := func(v *View) bool { return v.Istiod == nil || v.Istiod.Annotations[snapshot.RetainedAnnotation] == "" }
+		view = a.views[max(slices.IndexFunc(a.views, isCurrent), 0)]
 	}
 	a.gaps.add(result.Gap{
 		Kind: result.Assumed, Object: pod.Ref(), Proxies: []string{pod.Namespace + "/" + pod.Name},

@@ -1,50 +1,37 @@
 package overlay
 
 import (
+	"cmp"
 	"maps"
-	"sync"
+	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit/complete"
-	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/revisions"
 )
 
-// Restarted returns the head after a restart of the pods that gain or lose a sidecar because their Namespace's labels changed.
+// Moved returns the head after a restart of each pod for which the change alters the proxy of its replacement: its presence,
+// revision, version or settings. The pods keep their names and addresses.
+// A pod that already awaits a restart in the base restarts only if the change alters the result of that restart.
+func Moved(base, head *snapshot.Snapshot) *snapshot.Snapshot {
+	out := head
+	for name, cluster := range head.Clusters() {
+		pods := restartedPods(base, head, name)
+		if len(pods) > 0 {
+			restarted := *cluster
+			replacePods(&restarted, pods)
+			out = out.WithCluster(name, &restarted)
+		}
+	}
+	return out
+}
+
+// Restarted is like Moved for one cluster, but restarts only the pods that gain or lose a sidecar.
 // It returns nil if there are no such pods.
 func Restarted(base, head *snapshot.Snapshot) *snapshot.Snapshot {
-	relabeled := map[string]labelChange{}
-	for i := range head.Namespaces {
-		after := &head.Namespaces[i]
-		before := snapshot.Find(base.Namespaces, after.Key())
-		if before != nil && !before.Implied && !after.Implied && !maps.Equal(before.Labels, after.Labels) {
-			relabeled[after.Name] = labelChange{before.Labels, after.Labels}
-		}
-	}
-	if len(relabeled) == 0 {
-		return nil
-	}
-	l := newLaying(head, &load.Result{}, nil)
-	enrollment := sync.OnceValue(func() *complete.Enrollment { return complete.NewEnrollment(l.input(), head.Overrides) })
-	var pods []snapshot.Pod
-	for _, pod := range head.Pods {
-		labels, changed := relabeled[pod.Namespace]
-		if !changed || complete.Injects(labels.before, &pod) == complete.Injects(labels.after, &pod) {
-			continue
-		}
-		workload, _ := l.workloadOf(&pod)
-		if w := l.workload(workload); w != nil && w.Template != nil && runsProxy(w.Template, result.Sidecar) {
-			continue // injected by hand
-		}
-		restarted := pod
-		switch injected := l.addSidecar(&restarted, enrollment()); {
-		case injected && pod.Proxy == nil:
-			pods = append(pods, restarted)
-		case !injected && runsProxy(&pod, result.Sidecar):
-			l.removeSidecar(&restarted)
-			pods = append(pods, restarted)
-		}
-	}
+	pods := slices.DeleteFunc(restartedPods(base, head, ""), func(pod snapshot.Pod) bool {
+		return (pod.Proxy == nil) == (snapshot.Find(head.Pods, pod.Key()).Proxy == nil)
+	})
 	if len(pods) == 0 {
 		return nil
 	}
@@ -53,11 +40,101 @@ func Restarted(base, head *snapshot.Snapshot) *snapshot.Snapshot {
 	return &out
 }
 
-// predatesInjectionLabels reports whether a restart would add or remove a pod's sidecar, although the files change no label.
-// That is known only if the mesh has the injector's webhooks.
-func (l *laying) predatesInjectionLabels(pod, template *snapshot.Pod) bool {
-	ns := snapshot.Find(l.base.Namespaces, snapshot.Key{Kind: "Namespace", Name: pod.Namespace})
-	usesLabels := template.Proxy == nil && !pod.HostNetwork && pod.Annotations["sidecar.istio.io/inject"] != "true"
-	return len(l.base.Webhooks) > 0 && ns != nil && !ns.Implied && !pod.Assumed && usesLabels &&
-		complete.Injects(ns.Labels, pod) != (pod.Proxy != nil)
+// restart compares the replacements of one cluster's pods before and after a change.
+type restart struct {
+	before, after *injector
+	edits         revisions.Edits
+}
+
+func restartedPods(base, head *snapshot.Snapshot, cluster string) (pods []snapshot.Pod) {
+	r := &restart{before: newInjector(base, cluster), after: newInjector(head, cluster)}
+	r.edits = revisions.EditsBetween(r.before.Index, r.after.Index)
+	if r.edits.IsEmpty() && revisions.SameTargets(base.In(cluster), head.In(cluster)) {
+		return nil
+	}
+	for _, pod := range head.In(cluster).Pods {
+		old := snapshot.Find(base.In(cluster).Pods, pod.Key())
+		replacement := r.replacementOf(pod, old)
+		if !sameProxy(replacement.Proxy, pod.Proxy) || !maps.Equal(replacement.Annotations, pod.Annotations) {
+			replacement.Moved = old != nil && (pod.Moved || maps.Equal(old.Labels, pod.Labels))
+			pods = append(pods, replacement)
+		}
+	}
+	return pods
+}
+
+// replacementOf returns the pod itself unless the change alters its replacement. old is the same pod in the base, or nil.
+func (r *restart) replacementOf(pod snapshot.Pod, old *snapshot.Pod) snapshot.Pod {
+	previous, target := r.before.Target(&pod), r.after.Target(&pod)
+	current := cmp.Or(r.before.Current(&pod), previous)
+	isUntouched := old != nil && sameProxy(old.Proxy, pod.Proxy) // otherwise, the head created it
+	switch {
+	case pod.Proxy == nil && previous == "" && target != "", runsProxy(&pod, result.Sidecar) && previous != "" && target == "":
+		return r.withToggledSidecar(pod)
+	case pod.Proxy == nil, runsProxy(&pod, result.Ztunnel):
+		return pod
+	case target != previous && target != current:
+		return r.after.reinjected(pod, current, target)
+	case !isUntouched:
+		return pod
+	case r.after.awaitsMove(&pod):
+		return r.withPendingMove(pod, current, target)
+	case r.after.hasWrittenProxy(&pod):
+		return r.withPreviewedVersion(pod)
+	}
+	return r.withNewSettings(pod)
+}
+
+func (r *restart) withToggledSidecar(pod snapshot.Pod) snapshot.Pod {
+	hasKnownLabels := r.before.namespaceOf(&pod) != nil && r.after.namespaceOf(&pod) != nil
+	if !hasKnownLabels || r.after.hasWrittenProxy(&pod) {
+		return pod
+	}
+	if pod.Proxy == nil {
+		r.after.cluster.addSidecar(&pod, r.after.ofCluster())
+	} else {
+		r.after.cluster.removeSidecar(&pod)
+	}
+	return pod
+}
+
+// withPendingMove moves a pod that already awaits a move, if the change edits what only its next revision would give it.
+func (r *restart) withPendingMove(pod snapshot.Pod, current, target string) snapshot.Pod {
+	moved := r.after.reinjected(pod, current, target)
+	editsRevision := r.edits.Settings.Has(target) || r.edits.Resources.Has(target) || r.edits.ProxyFilters
+	if editsRevision || r.edits.ProxyConfigs && !sameProxy(r.before.reinjected(pod, current, target).Proxy, moved.Proxy) {
+		return moved
+	}
+	return pod
+}
+
+// withPreviewedVersion assumes that the preview of an Istio version also upgrades the proxies that no injector adds,
+// if they have istiod's version. Otherwise, only an edit of their manifests changes them.
+func (r *restart) withPreviewedVersion(pod snapshot.Pod) snapshot.Pod {
+	revision := r.after.Serving(&pod)
+	if r.before.overrides.IstioVersion != r.after.overrides.IstioVersion && r.before.imageFor(pod, revision) == pod.Proxy.Image {
+		proxy := *pod.Proxy
+		proxy.Image = r.after.imageFor(pod, revision)
+		pod.Proxy = &proxy
+	}
+	return pod
+}
+
+// withNewSettings handles a pod that stays on its revision.
+func (r *restart) withNewSettings(pod snapshot.Pod) snapshot.Pod {
+	if !r.edits.AffectsInjection() && !r.edits.ProxyFilters {
+		return pod
+	}
+	revision := r.after.Serving(&pod)
+	was, is := r.before.reinjected(pod, revision, revision), r.after.reinjected(pod, revision, revision)
+	if sameProxy(was.Proxy, is.Proxy) && (!r.edits.ProxyFilters || !r.after.isOutdated(&pod)) {
+		return pod
+	}
+	if !pod.Assumed && !r.after.HasProxySettings(revision) {
+		proxy := *is.Proxy
+		proxy.Env = withEdits(pod.Proxy.Env, was.Proxy.Env, is.Proxy.Env)
+		is.Proxy = &proxy
+		is.Labels = pod.Labels
+	}
+	return is
 }

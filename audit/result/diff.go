@@ -38,6 +38,8 @@ type Diff struct {
 	Unenrolled []UnenrolledWorkload `json:"unenrolled,omitempty"`
 	// Proxies that move to another istiod revision.
 	RevisionMoves []RevisionMove `json:"revisionMoves,omitempty"`
+	// The other effects that start only when pods restart.
+	Restarts []Restart `json:"restarts,omitempty"`
 	// New and fixed lint findings.
 	Findings  FindingChanges `json:"findings,omitzero"`
 	Groups    []DiffGroup    `json:"groups"`         // changed proxies that exist in both meshes

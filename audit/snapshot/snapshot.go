@@ -359,7 +359,7 @@ type Pod struct {
 	// Idle marks the pod that simulates the requests of a workload without running pods. It is never an endpoint,
 	// adds nothing to a total, and is not saved.
 	Idle bool `json:"-"`
-	// Moved marks a pod of the base whose restart on another revision the head simulates. It is not saved.
+	// Moved marks a pod of the base whose restart the head simulates. It is not saved.
 	Moved bool `json:"-"`
 
 	// ProxyLimits is nil without a proxy, and in a snapshot of format 9 or less.

@@ -330,9 +330,13 @@ func (f *causeFinder) reverter(ids []string, namespaces map[string]bool) func(re
 		}
 		return base.Around(namespaces), head.Around(namespaces)
 	})
+	mix := mixAndRestart
+	if networks[reach.Head] == f.networkBeforeRestart {
+		mix = mixSnapshots
+	}
 	build := func(reverted []string) *mesh.Mesh {
 		base, head := reduced()
-		return mixMeshes(head, base, f.diff().Inputs, reverted)
+		return mesh.New(mix(head, base, f.diff().Inputs, reverted))
 	}
 	if custom := f.options.search.build; custom != nil && f.clients == f.comparison {
 		build = func(reverted []string) *mesh.Mesh {

@@ -23,6 +23,8 @@ type finding struct {
 	key               findingKey
 	problem           string // After.Text without advice, for a gap that has its own next step
 
+	searched *reach.Destination // of the first request
+
 	clients   reach.Set
 	affected  reach.Set // like clients, but a preview also has it for a potential failure
 	outsiders int
@@ -119,6 +121,7 @@ func (c *collector) add(v *verdict) {
 		c.byKey[key], c.list, f.Call.Client = f, append(c.list, f), c.clientAddress(v, call)
 		f.setExample(v)
 		f.shared = v.blamed.shared
+		f.searched = v.Destination
 		f.problem = strings.TrimSuffix(example.After.Text, ". "+v.nextStep)
 	} else if cmp.Or(distance-f.distance, compareExamples(call, &f.Call), client.ID-f.clientID) < 0 {
 		f.From, f.Call, f.Before, f.After, f.distance = example.From, example.Call, example.Before, example.After, distance

@@ -112,7 +112,7 @@ func (t *growthTrial) saving(ctx context.Context, reverted ...string) (bytes int
 	// Reverting an edit of the workload can restore its pod's previous name.
 	pods := map[string]bool{g.Namespace + "/" + g.Proxies[0]: true, g.Namespace + "/" + g.Was: true}
 	options := audit.Options{Select: audit.Selection{Cluster: g.Cluster, Namespace: g.Namespace, Pods: pods}, Brief: true, Sizes: true}
-	predicted, err := audit.Run(mixSnapshots(t.head, t.base, t.inputs, reverted), options)
+	predicted, err := audit.Run(mixAndRestart(t.head, t.base, t.inputs, reverted), options)
 	if err != nil || len(predicted.Proxies) == 0 {
 		return 0, err
 	}

@@ -18,14 +18,15 @@ func (a *Analysis) partialMesh(inputs []string) *mesh.Mesh {
 		return a.networks[reach.Head].Mesh
 	}
 	base, head := a.networks[reach.Base].Mesh.Snapshot, a.networks[reach.Head].Mesh.Snapshot
-	return mixMeshes(base, head, a.diff().Inputs, inputs)
+	return mesh.New(mixAndRestart(base, head, a.diff().Inputs, inputs))
 }
 
-// mixMeshes returns one mesh with some inputs taken from the other. Differences that belong to no input stay as in the first.
-func mixMeshes(first, other *snapshot.Snapshot, inputs []result.Input, taken []string) *mesh.Mesh {
-	return mesh.New(mixSnapshots(first, other, inputs, taken))
+// mixAndRestart is like mixSnapshots, and restarts the pods whose proxies those inputs alter.
+func mixAndRestart(first, other *snapshot.Snapshot, inputs []result.Input, taken []string) *snapshot.Snapshot {
+	return overlay.Moved(first, mixSnapshots(first, other, inputs, taken))
 }
 
+// mixSnapshots returns one mesh with some inputs taken from the other. Differences that belong to no input stay as in the first.
 func mixSnapshots(first, other *snapshot.Snapshot, inputs []result.Input, taken []string) *snapshot.Snapshot {
 	objects, overrides := map[string]map[snapshot.Key]bool{}, first.Overrides
 	isTaken := map[string]bool{}
@@ -45,5 +46,5 @@ func mixSnapshots(first, other *snapshot.Snapshot, inputs []result.Input, taken 
 	}
 	mixed := *partlyInAllClusters(first, other, objects)
 	mixed.Overrides = overrides
-	return overlay.Moved(first, &mixed)
+	return &mixed
 }

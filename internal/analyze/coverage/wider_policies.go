@@ -15,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
@@ -48,7 +49,7 @@ func (c *Comparison) onlyAllowsMore(policy snapshot.Key) bool {
 	isWider := slices.EqualFunc(c.Base.Mesh.Views, c.Head.Mesh.Views, func(base, head *mesh.View) bool {
 		return base.Revision == head.Revision && base.RootNamespace == head.RootNamespace && deniesNothingNew(base, head, policy)
 	})
-	return isWider && !c.changesAuthorizationSettings()
+	return isWider && !placeholder.SettingsAlter(c.Base.Mesh, c.Head.Mesh, policy)
 }
 
 // deniesNothingNew follows Istio's order: a request must match no DENY rule and, if its pod has any ALLOW policy, one ALLOW rule.

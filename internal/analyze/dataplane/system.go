@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/netpol"
@@ -55,6 +56,9 @@ func (n *Network) SystemRequests() (list []SystemRequest) {
 			list = append(list, n.canaryRequests(flagger(), c)...)
 			continue
 		}
+		if n.validatesMissingRevision(c) {
+			continue
+		}
 		for _, t := range c.Targets {
 			if !c.FromAPIServer() {
 				list = append(list, n.monitorRequests(scraper, c, &t)...)
@@ -84,6 +88,16 @@ func (n *Network) SystemRequests() (list []SystemRequest) {
 		list = slices.DeleteFunc(list, func(r SystemRequest) bool { return r.Target != "" })
 	}
 	return append(list, n.KeyFetches()...)
+}
+
+// validatesMissingRevision recognizes the webhook that is installed and uninstalled with an istiod. Unlike the default validator,
+// it receives only the resources with that revision's label (validatingwebhookconfiguration.yaml in Istio's istiod chart).
+func (n *Network) validatesMissingRevision(c *snapshot.Caller) bool {
+	revision := c.Labels["istio.io/rev"]
+	if c.Kind != "ValidatingWebhookConfiguration" || revision == "" || !strings.HasPrefix(c.Name, "istio-validator-") {
+		return false
+	}
+	return !slices.ContainsFunc(n.Mesh.Views, func(v *mesh.View) bool { return v.Revision == revision && v.Istiod != nil })
 }
 
 // SystemSource returns the source of a system client's requests. That is its pod if the input has one.

@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -56,6 +57,9 @@ func Remedies(ctx context.Context, snap *snapshot.Snapshot, seen *traffic.Seen, 
 	causes := causesOfGrowth(d)
 	if len(causes) > 0 && (causes[0].Kind == "AuthorizationPolicy" || causes[0].Kind == "RequestAuthentication") {
 		return nil, nil // no lever reduces inbound configuration
+	}
+	if len(causes) > 0 && effect.MoveWithSettings(d, d.LargeGrowth.Inputs[:1]) != nil {
+		return nil, nil // the report names the settings in which the new revision differs
 	}
 	// Traffic data of any length only adds known clients.
 	o := Options{Traffic: seen, Force: true, All: true, NoHostNames: true}

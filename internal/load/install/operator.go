@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
 // operatorProfile describes a profile in Istio's manifests/profiles.
@@ -67,6 +69,7 @@ func (in *installation) fromOperator(spec tree, defaultTag string) error {
 		if err != nil {
 			return err
 		}
+		annotateIstiod(manifests, tree{snapshot.IstioctlAnnotation: "true"})
 		in.unmodeled = injectorSettings(values)
 		in.addComponent("pilot", manifests, subtree(pilot, "k8s"))
 	}

@@ -10,18 +10,50 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	revisionmodel "github.com/mesh-audit/mesh-audit/internal/model/revisions"
 )
 
+// configChange is the mesh configuration that some proxies have before and after a change.
+type configChange struct{ before, after *meshconfig.MeshConfig }
+
+// configChanges covers the proxies that stay on each revision, and those that move to another one.
+func configChanges(change revisionmodel.Change, base, head []*mesh.View) (changes []configChange) {
+	var moves []revisionmodel.Move
+	if len(base)+len(head) > 2 {
+		moves = change.Moves()
+	}
+	has := func(views []*mesh.View, view *mesh.View) bool {
+		return slices.ContainsFunc(views, func(other *mesh.View) bool { return other.Revision == view.Revision })
+	}
+	for _, from := range base {
+		for _, to := range head {
+			isReplaced := !has(head, from) && !has(base, to)
+			if from.Revision == to.Revision || isReplaced || slices.Contains(moves, revisionmodel.Move{From: from.Revision, To: to.Revision}) {
+				changes = append(changes, configChange{from.Config, to.Config})
+			}
+		}
+	}
+	return changes
+}
+
+// SettingsAlter reports whether the mesh settings of a change can make an AuthorizationPolicy of the head deny more requests.
+func SettingsAlter(base, head *mesh.Mesh, key snapshot.Key) bool {
+	row := snapshot.Find(head.Snapshot.AuthorizationPolicies, key)
+	changes := configChanges(revisionmodel.Change{Base: base.Snapshot, Head: head.Snapshot}, base.Views, head.Views)
+	return row != nil && emptyIndex(&load.Result{}).changedSetting(changes, &policy{ref: row.Ref(), spec: row.Spec}) != ""
+}
+
 // changedSetting names a mesh setting whose edit can make an AuthorizationPolicy deny more requests. It returns "" if there is none.
-func (x *index) changedSetting(head *index, p *policy) string {
+func (x *index) changedSetting(changes []configChange, p *policy) string {
 	spec, isAuthorization := p.spec.(*security.AuthorizationPolicy)
 	if !isAuthorization || p.dryRun {
 		return ""
 	}
-	for _, view := range x.control.views {
-		same := slices.IndexFunc(head.control.views, func(other *mesh.View) bool { return other.Revision == view.Revision })
-		before, after := view.Config, head.control.views[max(same, 0)].Config
+	for _, change := range changes {
+		before, after := change.before, change.after
 		roots := []string{before.GetRootNamespace(), after.GetRootNamespace()}
 		switch {
 		case x.changesAuthorizer(before, after, spec.GetProvider().GetName()):

@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	revisionmodel "github.com/mesh-audit/mesh-audit/internal/model/revisions"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/injection"
 	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
@@ -22,12 +23,10 @@ type missingProxies struct {
 }
 
 // uncheckedGaps reports the policies and filters that the change affects, and that no proxy in the input applies.
-// A proxy in another namespace shows nothing about them. Package coverage reports an input without any proxy.
+// A proxy in another namespace shows nothing about them. Package coverage reports their edits in an input without any proxy.
 func (r revisions) uncheckedGaps(mode Injection, clients sets.Set[string], known []result.Gap) (gaps []result.Gap) {
 	m := missingProxies{r, mode, clients}
-	if !m.anywhere(func(f *namespaceFacts) bool { return f.hasApplication || f.hasProxy() }) {
-		return nil
-	}
+	hasWorkloads := m.anywhere(func(f *namespaceFacts) bool { return f.hasApplication || f.hasProxy() })
 	reported := sets.New[snapshot.Key]()
 	for i := range known {
 		if known[i].Blocking() {
@@ -43,22 +42,29 @@ func (r revisions) uncheckedGaps(mode Injection, clients sets.Set[string], known
 	}
 	base, head := r[0], r[1]
 	for _, p := range changedPolicies(base.policies, head.policies) {
-		if p.ref.Kind != "NetworkPolicy" { // it does not show that its namespace is in the mesh
+		if hasWorkloads && p.ref.Kind != "NetworkPolicy" { // it does not show that its namespace is in the mesh
 			report(&p, "this "+string(p.noun())+" changed", m.ofSelector(&p))
 		}
 	}
 	for _, p := range changedPolicies(base.gatewayPolicies, head.gatewayPolicies) {
-		report(&p, "this "+string(p.noun())+" changed", m.ofGatewayPolicy(&p))
+		if hasWorkloads {
+			report(&p, "this "+string(p.noun())+" changed", m.ofGatewayPolicy(&p))
+		}
 	}
 	settings := sets.New[string]()
+	changes := configChanges(revisionmodel.Change{Base: base.snap, Head: head.snap}, base.control.views, head.control.views)
 	for _, p := range slices.Concat(head.policies, head.gatewayPolicies) {
-		setting := base.changedSetting(head.index, &p)
+		setting := base.changedSetting(changes, &p)
 		if setting == "" || settings.Has(setting) {
 			continue
 		}
-		if proxies := m.ofUnchanged(&p); proxies != "" {
+		proxies := m.ofUnchanged(&p)
+		if !hasWorkloads {
+			proxies = cmp.Or(proxies, "the workloads that enforce it")
+		}
+		if proxies != "" {
 			settings.Insert(setting) // one gap for each cause
-			report(&p, "the change edits "+setting+", on which this policy depends", proxies)
+			report(&p, "the change alters "+setting+", on which this policy depends", proxies)
 		}
 	}
 	return gaps
