@@ -47,8 +47,7 @@ func TestJourney(t *testing.T) {
 		j.scopeWithoutIstioMetrics()
 		j.observe(usualMetrics)
 		j.findUnusedServices()
-		j.run(commandsIn(pageSection(t, "getting-started.md", "Reduce proxy configuration in a cluster"))...)
-		j.only("billing/", j.run("kubectl get sidecar -n shop default -o jsonpath={.spec}"))
+		j.reduceInCluster()
 	})
 }
 
