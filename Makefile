@@ -296,8 +296,10 @@ ENVOYS  = $(AS_ROOT) bin/envoys -envoy '$(abspath $(ENVOY))' \
 .PHONY: envoy-conformance
 envoy-conformance: conformance-build ## Compare the request simulation with real Envoys on random meshes (needs ENVOY=BINARY, and root or sudo)
 	@echo "to repeat this run: make envoy-conformance ENVOY_SEED=$(ENVOY_SEED) ENVOY_MESHES=$(ENVOY_MESHES)"
-	cd conformance && $(AS_ROOT) rm -rf bin/envoy-seeds && $(ENVOYS) -seed $(ENVOY_SEED) -n $(ENVOY_MESHES)
-	$(GO) test -vet=off -count=1 -v -run TestEnvoyRecordings ./audit/explain -recordings $(CURDIR)/conformance/bin/envoy-seeds -agreement 99.5
+	cd conformance && $(AS_ROOT) rm -rf bin/envoy-seeds && mkdir bin/envoy-seeds && cp -R ../testdata/envoy/hidden-services bin/envoy-seeds
+	cd conformance && $(ENVOYS) -seed $(ENVOY_SEED) -n $(ENVOY_MESHES) bin/envoy-seeds/hidden-services
+	$(GO) test -vet=off -count=1 -v -run 'TestEnvoyRecordings|TestHiddenServices' ./audit/explain \
+	  -recordings $(CURDIR)/conformance/bin/envoy-seeds -agreement 99.5
 	$(GO) test -vet=off -count=1 -exec '$(AS_ROOT) unshare --net' -run TestScripts/envoy-real ./plugin -envoy '$(abspath $(ENVOY))'
 
 ZTUNNEL_SEED   := $(or $(ZTUNNEL_SEED),$(BASE))

@@ -38,6 +38,7 @@ type recordedRequest struct {
 		GRPCStatus      string `json:"grpc-status"`
 		AllowOrigin     string `json:"access-control-allow-origin"`
 		Backend         *struct {
+			App        string
 			Host, Path string
 			Headers    map[string]string
 		}
@@ -194,4 +195,24 @@ func (r *recordedRequest) backendDifference(a *result.Answer) string {
 		}
 	}
 	return ""
+}
+
+// TestHiddenServicesStayReachable checks the promise of suggest on real Envoys: a call to a hidden Service arrives, as passthrough.
+func TestHiddenServicesStayReachable(t *testing.T) {
+	requests, _ := readRecording(t, filepath.Join(*recordings, "hidden-services", "observed.json"))
+	arrived := map[string]bool{}
+	for i := range requests {
+		r := &requests[i]
+		isHidden := !strings.Contains(r.URL, "//visible.")
+		usedCluster := len(r.Observed.Clusters) > 0
+		if r.Observed.Backend == nil || !strings.Contains(r.Observed.Backend.App, "agent") || usedCluster == isHidden {
+			t.Errorf("%s: %+v", r.URL, r.Observed)
+		} else if isHidden {
+			scheme, _, _ := strings.Cut(r.URL, ":")
+			arrived[scheme] = true
+		}
+	}
+	if !arrived["http"] || !arrived["https"] || !arrived["tcp"] {
+		t.Errorf("only these protocols arrived: %v", arrived)
+	}
 }
