@@ -32,7 +32,8 @@ type outboundComparer struct {
 	representatives xdslist.Segments[*result.Resource, []*result.Resource]
 	routed          xdslist.Segments[*result.Resource, map[string][]*result.Resource] // by route configuration
 	comparedLists   map[[2]xdslist.Key[*result.Resource]][]*result.Resource           // see addListeners
-	marked          map[*result.Resource]bool                                         // listeners without a wildcard address that are in the Impact
+	// marked is true for the listeners without a wildcard address that are in the Impact.
+	marked map[*result.Resource]bool
 }
 
 func newOutboundComparer(x *Impact) *outboundComparer {

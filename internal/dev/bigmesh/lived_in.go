@@ -50,7 +50,8 @@ func (w *companyWriter) tracedPlatform() *application {
 	}
 	collector := &application{namespace: "monitoring", name: "otel-collector", protocol: "grpc", port: 4317}
 	w.addNamespace("istio-system", "")
-	w.controlPlane(fmt.Sprintf(", extensionProviders: [{name: otel, opentelemetry: {service: %s, port: %d}}]", collector.host(), collector.port))
+	const provider = ", extensionProviders: [{name: otel, opentelemetry: {service: %s, port: %d}}]"
+	w.controlPlane(fmt.Sprintf(provider, collector.host(), collector.port))
 	w.addf("Telemetry", &application{namespace: "istio-system", name: "default"}, "tracing: [{providers: [{name: otel}]}]")
 	w.plainService(collector, 2, 0)
 	return collector
@@ -88,7 +89,8 @@ func (w *companyWriter) nodeService(app *application, ports string, nodes int) {
 	const maxEndpoints = 1000 // of one EndpointSlice
 	for i, chunk := range slices.Collect(slices.Chunk(endpoints, maxEndpoints)) {
 		fmt.Fprintf(&w.manifests, "---\napiVersion: discovery.k8s.io/v1\nkind: EndpointSlice\n"+
-			"metadata: {name: %s-%d, namespace: %s, labels: {kubernetes.io/service-name: %[1]s}}\naddressType: IPv4\nports: [%[4]s]\nendpoints: [%[5]s]\n",
+			"metadata: {name: %s-%d, namespace: %s, labels: {kubernetes.io/service-name: %[1]s}}\n"+
+			"addressType: IPv4\nports: [%[4]s]\nendpoints: [%[5]s]\n",
 			app.name, i, app.namespace, ports, strings.Join(chunk, ", "))
 	}
 }
@@ -98,7 +100,8 @@ func teamApplication(team, i int) *application {
 	teams := []string{"shop", "payments", "search", "notifications", "identity"}
 	names := []string{"web", "recommendations", "cart", "inventory", "tax", "sessions", "order-history"}
 	return &application{
-		namespace: fmt.Sprint(teams[team%len(teams)], "-", team), name: fmt.Sprint(names[(team+i)%len(names)], "-", i), protocol: "http", port: 80,
+		namespace: fmt.Sprint(teams[team%len(teams)], "-", team),
+		name:      fmt.Sprint(names[(team+i)%len(names)], "-", i), protocol: "http", port: 80,
 	}
 }
 
