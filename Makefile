@@ -227,9 +227,10 @@ e2e-krew:
 
 ##@ Real Istio and Kubernetes
 
-e2e-build: e2e-kubernetes e2e-krew ## Build the API server, controller manager, kubectl, krew and istiod that make e2e runs, to e2e/bin
+e2e-build: e2e-kubernetes e2e-krew ## Build the API server, controller manager, kubectl, krew, istiod and istioctl that make e2e runs, to e2e/bin
 	cd e2e && $(LINK) -ldflags '-s -w' go.etcd.io/etcd/server/v3 bin/etcd
 	cd conformance && $(LINK) -ldflags '-s -w' istio.io/istio/pilot/cmd/pilot-discovery ../e2e/bin/pilot-discovery
+	cd conformance && $(LINK) -ldflags '-s -w' istio.io/istio/istioctl/cmd/istioctl ../e2e/bin/istioctl
 
 e2e-dist:
 	$(GO) run ./internal/dev/dist -version $(VERSION) -only $$($(GO) env GOOS)/$$($(GO) env GOARCH) -o e2e/bin/dist
@@ -248,7 +249,6 @@ e2e-pushes: build e2e-build ## Compare the predicted pushes with a real istiod's
 
 .PHONY: bench-istioctl
 bench-istioctl: build e2e-build ## Compare findings, time and API requests with istioctl analyze
-	cd conformance && $(LINK) -ldflags '-s -w' istio.io/istio/istioctl/cmd/istioctl ../e2e/bin/istioctl
 	cd e2e && $(GO) test -vet=off -timeout 30m -v -run '^$$' -bench Istioctl -benchtime 1x .
 
 .PHONY: gateway-conformance

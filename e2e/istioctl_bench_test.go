@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"encoding/json"
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -12,7 +11,6 @@ import (
 
 // BenchmarkIstioctlFindings counts the meshes in which istioctl analyze and lint report the same resource, for docs/accuracy.md.
 func BenchmarkIstioctlFindings(b *testing.B) {
-	requireIstioctl(b)
 	var faulty, found, healthy, reported int
 	forEachCase(b, func(name, _, kubeconfig string) {
 		ours := lintObjects(b, kubeconfig)
@@ -48,7 +46,6 @@ spec:
 // BenchmarkIstioctlSpeed compares the time and API requests of istioctl analyze and scope.
 // istioctl must find a deliberate fault, which shows that its analyzers ran.
 func BenchmarkIstioctlSpeed(b *testing.B) {
-	requireIstioctl(b)
 	change(b, small, planted)
 	theirs, ours := time.Hour, time.Hour
 	var analyzed, report outcome
@@ -82,14 +79,6 @@ func BenchmarkIstioctlSpeed(b *testing.B) {
 	b.Logf("istioctl analyze: %s, %d requests, %d findings %v; kubectl mesh-audit scope: %s, %d requests, %d proxies (best of %d)",
 		theirs.Round(time.Millisecond), theirRequests, len(findings), codes,
 		ours.Round(time.Millisecond), ourRequests, decode(b, report).Mesh.Proxies, rounds)
-}
-
-func requireIstioctl(b *testing.B) {
-	b.Helper()
-	_, err := os.Stat(bin("istioctl"))
-	if err != nil {
-		b.Skipf("%v: run make bench-istioctl", err)
-	}
 }
 
 // analyze runs istioctl analyze, which exits with an error status if it has findings.

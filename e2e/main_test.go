@@ -22,7 +22,7 @@ import (
 
 // binaries are what the tests run; make e2e builds them into e2e/bin.
 var binaries = []string{
-	"etcd", "kube-apiserver", "kube-controller-manager", "kubectl", "krew", "validate-krew-manifest", "pilot-discovery",
+	"etcd", "kube-apiserver", "kube-controller-manager", "kubectl", "krew", "validate-krew-manifest", "pilot-discovery", "istioctl",
 }
 
 // root is the folder of the sources; the tests run in its folder e2e.

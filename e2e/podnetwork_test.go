@@ -6,22 +6,25 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 )
 
-// podNetwork lets the API server's Service proxy reach servers on loopback, although endpoints cannot have a loopback address.
-// It is an egress proxy, as Konnectivity is in a managed cluster.
+// podNetwork lets the API server's Service proxy and webhook calls reach servers on loopback, although endpoints cannot have
+// a loopback address. It is an egress proxy, as Konnectivity is in a managed cluster.
 type podNetwork struct {
-	servers sync.Map // loopback addresses by pod IP:PORT
+	servers sync.Map // loopback addresses by pod or Service IP:PORT
 	open    sync.Map // the connections to those servers
 	flag    string   // for the API server
 }
 
 func startPodNetwork(t *testing.T) *podNetwork {
-	socket := filepath.Join(scratch, "egress.sock")
+	dir, err := os.MkdirTemp(scratch, "") // t.TempDir can be too long for the path of a socket
+	must(t, err)
+	socket := filepath.Join(dir, "egress.sock")
 	listener, err := net.Listen("unix", socket)
 	must(t, err)
 	n := &podNetwork{flag: "egress-selector-config-file=" + write(t, `apiVersion: apiserver.k8s.io/v1beta1

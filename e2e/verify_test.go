@@ -20,6 +20,7 @@ type istiod struct {
 	metrics string // of what Prometheus scrapes
 	pid     int
 	logFile string
+	stop    func() // ends it before the test does
 }
 
 func (i *istiod) log(t testing.TB) []byte {
@@ -67,7 +68,7 @@ func startIstiodWithLog(t testing.TB, c *cluster, level string, env ...string) *
 		_ = cmd.Wait()
 		close(done)
 	}()
-	t.Cleanup(func() {
+	i.stop = func() {
 		_ = cmd.Process.Signal(os.Interrupt)
 		select {
 		case <-done:
@@ -75,7 +76,8 @@ func startIstiodWithLog(t testing.TB, c *cluster, level string, env ...string) *
 			_ = cmd.Process.Kill()
 			<-done
 		}
-	})
+	}
+	t.Cleanup(i.stop)
 	for begun := time.Now(); time.Since(begun) < 3*time.Minute; time.Sleep(200 * time.Millisecond) {
 		select {
 		case <-done:
