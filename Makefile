@@ -96,7 +96,7 @@ lint-modules: ## Lint new code in the conformance and e2e modules
 	  (cd $$module && $$linter run --enable $(STRICT) --new-from-rev $(RELEASE)) || exit 1; done
 
 # Each release keeps the Go API of the previous one, so the latest release covers them all.
-API_RELEASE := f3aaa26a
+API_RELEASE := b0f86aaf
 
 bin/api/%.zip:
 	mkdir -p bin/api && apidiff=$$($(TOOL) -n apidiff) && source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && \
