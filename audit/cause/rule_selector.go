@@ -72,9 +72,10 @@ func (s *site) ofRuleSelector(c *result.Cause) (fixes []result.Fix) {
 	rules := visibleRules(s.Proxy, svc)
 	blamed := slices.IndexFunc(rules, func(rule *destinationRule) bool { return rule.Ref() == c.Object })
 	defining := slices.IndexFunc(rules, func(rule *destinationRule) bool { return hasSubset(rule, s.Cluster.Subset) })
-	scope := s.Scope(s.Proxy)
-	hasRule := scope != nil && scope.DestinationRule(svc, s.Proxy) != nil
-	if blamed < 0 || defining < 0 || hasRule {
+	if blamed < 0 || defining < 0 {
+		return nil
+	}
+	if scope := s.Scope(s.Proxy); scope != nil && scope.DestinationRule(svc, s.Proxy) != nil {
 		return nil // the next cause adds the subset to the rule that applies
 	}
 	rule := rules[blamed]

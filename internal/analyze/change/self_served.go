@@ -25,8 +25,10 @@ func (a *Analysis) checkSelfServedHosts(d *result.Diff) {
 			}
 			for _, proxy := range view.Proxies {
 				key := dependency.Record{Client: dependency.ClientOf(proxy.Pod), Host: svc.Host}
-				isSelected := a.selected == nil || a.selected.has(head.PodOf(proxy))
-				if done[key] || !isSelected || !selectsPod(svc, proxy.Pod) {
+				if done[key] || !selectsPod(svc, proxy.Pod) {
+					continue
+				}
+				if a.selected != nil && !a.selected.has(head.PodOf(proxy)) {
 					continue
 				}
 				done[key] = true
