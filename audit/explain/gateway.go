@@ -19,6 +19,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
 )
 
 // unbound says why a gateway has no route for the host that was called: which
@@ -45,14 +46,14 @@ func (x *explainer) unbound(r *follow.Round) []result.Cause {
 			return slices.ContainsFunc(names, func(name string) bool { return slices.Contains(bound, name) })
 		}
 		if !among(bound) {
-			out = append(out, result.Cause{Object: vs.Ref(), Field: "spec.gateways", Text: x.misnamed(p.View, names, bound)})
+			out = append(out, result.Cause{Object: vs.Ref(), Field: "spec.gateways", Text: routespec.WhyUnbound(p.View, names, bound)})
 			continue
 		}
 		if taking := x.taking(r); len(taking) > 0 && !among(taking) {
 			out = append(out, result.Cause{
 				Object: vs.Ref(), Field: "spec.gateways",
 				Text: fmt.Sprintf("the VirtualService is bound to %s, but requests for %s on this port are handled by Gateway %s",
-					strings.Join(names, ", "), host, written(p.View, taking)),
+					strings.Join(names, ", "), host, routespec.WrittenGateways(p.View, taking)),
 			})
 			continue
 		}
@@ -87,7 +88,7 @@ func (x *explainer) unbound(r *follow.Round) []result.Cause {
 	}
 	if len(out) == 0 {
 		out = append(out, result.Cause{
-			Text: "no route is defined for host " + host + " (Gateways on this proxy: " + written(p.View, bound) + ")",
+			Text: "no route is defined for host " + host + " (Gateways on this proxy: " + routespec.WrittenGateways(p.View, bound) + ")",
 		})
 	}
 	return out
@@ -251,7 +252,7 @@ func (x *explainer) notListening(p *mesh.Proxy, asked, port int) []result.Cause 
 	}
 	if bound := x.causes.BoundGateways(p); len(out) == 0 && len(bound) > 0 {
 		out = append(out, result.Cause{
-			Text: fmt.Sprintf("the Gateways on this proxy (%s) have no server on port %d", written(p.View, bound), asked),
+			Text: fmt.Sprintf("the Gateways on this proxy (%s) have no server on port %d", routespec.WrittenGateways(p.View, bound), asked),
 		})
 	} else if len(out) == 0 {
 		out = x.noGateway(p)
@@ -337,7 +338,7 @@ func (x *explainer) unrouted(p *mesh.Proxy, s *scope.Server, host string) (out [
 			out = append(out, result.Cause{
 				Object: vs.Ref(), Field: vs.Field("spec.tls"),
 				Text: fmt.Sprintf("no TLS route matches SNI %s on this port, and Gateway %s uses TLS passthrough", host,
-					written(p.View, []string{s.GatewayName()})),
+					routespec.WrittenGateways(p.View, []string{s.GatewayName()})),
 			})
 		}
 	}
@@ -405,18 +406,4 @@ func tlsMode(s *scope.Server) string {
 		return "Passthrough"
 	}
 	return "Terminate"
-}
-
-// misnamed says what is wrong with the gateways that a VirtualService names.
-func (x *explainer) misnamed(view *mesh.View, names, bound []string) string {
-	here := "; this proxy serves " + written(view, bound)
-	for _, name := range names {
-		if name != "mesh" && !slices.ContainsFunc(view.Gateways, func(g *gateway) bool { return g.Namespace+"/"+g.Name == name }) {
-			return "Gateway " + name + " not found" + here
-		}
-	}
-	if len(names) == 0 {
-		return "the VirtualService lists no Gateway, so it applies only to sidecars" + here
-	}
-	return "the VirtualService is bound to " + strings.Join(names, ", ") + here
 }

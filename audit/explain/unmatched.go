@@ -101,19 +101,3 @@ func (x *explainer) otherGateways(p *mesh.Proxy, host string) (out []result.Caus
 
 // port is that of a Gateway which istiod made: it has one server.
 func port(g *gateway) int { return int(g.Spec.GetServers()[0].GetPort().GetNumber()) }
-
-// written names Gateways as people wrote them, each once.
-func written(view *mesh.View, names []string) string {
-	var out []string
-	for _, name := range names {
-		for _, g := range view.Gateways {
-			if g.MadeOf != nil && g.Namespace+"/"+g.Name == name {
-				name = g.Ref().Namespace + "/" + g.Ref().Name
-			}
-		}
-		if !slices.Contains(out, name) {
-			out = append(out, name)
-		}
-	}
-	return strings.Join(out, ", ")
-}
