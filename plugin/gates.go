@@ -1,6 +1,8 @@
 package plugin
 
 import (
+	"os"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 )
@@ -15,6 +17,18 @@ func exitFor(outcome result.GateResult) error {
 	default:
 		return &exitError{status: ExitUnread}
 	}
+}
+
+// sharesOutput reports whether standard output and standard error lead to the same terminal, pipe or file.
+func (g *global) sharesOutput() bool {
+	out, isOutFile := g.streams.Out.(*os.File)
+	errOut, isErrFile := g.streams.ErrOut.(*os.File)
+	if !isOutFile || !isErrFile {
+		return false
+	}
+	outInfo, outErr := out.Stat()
+	errInfo, errErr := errOut.Stat()
+	return outErr == nil && errErr == nil && os.SameFile(outInfo, errInfo)
 }
 
 // noteGates repeats the conditions that did not pass on standard error, because the report is often redirected.

@@ -53,7 +53,8 @@ func TestFailedDownloadsAreReported(t *testing.T) {
 	remote := base.with(repository{"wiki.yaml": "", "wiki/kustomization.yaml": "resources: ['" + server.URL + "/503?token=MARKER']"})
 	for _, outage := range []repository{base.edited(t, "wiki.yaml", "/404", "/503"), remote} {
 		checkLastCommit(t, outage, outage.edited(t, "route.yaml", "10s", "20s"))
-		expectReport(t, diff+" --allow-network", noVerdict, "503.*retry")
+		expectReport(t, diff+" --allow-network", noVerdict,
+			`INCOMPLETE: the download from (127[\d.:]+|a remote Kustomize resource) failed\. .*Why: Error: .*503.*Next: .*retry`)
 		expectReport(t, diff+" --allow-network --accepted accepted --accept Outage", noVerdict, "^$")
 	}
 	maintenance := base.edited(t, "wiki.yaml", "/404", "/200")
@@ -62,6 +63,8 @@ func TestFailedDownloadsAreReported(t *testing.T) {
 	outage := base.edited(t, "wiki.yaml", "/404", "/503")
 	commitAll(t, outage, outage.edited(t, "wiki.yaml", "1.0.0", "1.1.0"))
 	expectReport(t, diff+" --allow-network --accepted accepted --accept Upgrade", noVerdict, "^$")
+	commitAll(t, base.with(repository{"wiki.yaml": ""}), base)
+	expectReport(t, diff+" --allow-network=known", noVerdict, "Next: Allow the host with --known-host 127")
 	checkLastCommit(t, remote, remote.edited(t, "cart.yaml", "image: ", "image: new-"))
 	expectReport(t, diff+" --allow-network", passes, "503")
 }

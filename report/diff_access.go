@@ -128,7 +128,7 @@ func (v *diffView) exampleNotes(it *item) []textui.Note {
 	if first.Fate == result.CallWorks {
 		outcome = textui.Note{Label: "before", Text: withFlagName(first.Before.Text) + " for the requests that are now allowed"}
 	}
-	return slices.Concat(knownClientNotes(it.calls, namedClients), []textui.Note{outcome}, explanationNotes(first))
+	return slices.Concat(knownClientNotes(it.calls, namedClients), []textui.Note{outcome}, v.explanationNotes(first))
 }
 
 // title names the destinations. If there are several, or if short is set, it uses their short names.

@@ -67,7 +67,8 @@ type diffView struct {
 	clients   map[string]result.ClientGroup
 	accessOf  map[*result.CallChange][]*result.AccessChange
 
-	citesEdits bool // a cause has the edited line instead of the resource's first line
+	stated     *nextStep // see omitRepetitions; nil if the report gives every detail in full
+	citesEdits bool      // a cause has the edited line instead of the resource's first line
 }
 
 func viewOf(d *result.Diff) *diffView {

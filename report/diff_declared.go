@@ -42,7 +42,7 @@ func (v *diffView) unreachableNotes(c *result.CallChange) []textui.Note {
 		notes = append(notes, textui.Note{Label: "route", Text: strings.TrimSpace(refText(d.Object) + " " + d.Field)})
 	}
 	notes = append(notes, v.clientNote(c), textui.Note{Label: "result", Text: withFlagName(c.After.Text)})
-	return append(notes, explanationNotes(c)...)
+	return append(notes, v.explanationNotes(c)...)
 }
 
 // declarationText is the cause of an unreachable request whose edit changes no proxy's input.

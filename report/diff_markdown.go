@@ -67,6 +67,7 @@ func (m *markdown) open(d *result.Diff) {
 	if m.view == nil || m.view.Diff != d {
 		m.view = viewOf(d)
 		m.view.citesEdits = true
+		m.view.omitRepetitions()
 	}
 }
 

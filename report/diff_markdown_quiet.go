@@ -63,7 +63,9 @@ func withoutUnchangedInputs(d *result.Diff) *result.Diff {
 	downloads := slices.DeleteFunc(failedDownloads(nonBlocking(d.Gaps)), func(g result.Gap) bool { return g.Side != "" })
 	for _, alike := range groupBy(downloads, func(g result.Gap) string { return g.Text }) {
 		names := distinct(mapped(alike, func(g result.Gap) string { return g.Object.Name }))
-		quiet.Warnings = append(quiet.Warnings, result.Warning{Text: listText(names, namedClients) + ": " + alike[0].Text})
+		message := effect.MessageOf(alike[0])
+		message.Problem = listText(names, namedClients) + ": " + message.Problem
+		quiet.Warnings = append(quiet.Warnings, message.Warning(result.Source{}))
 	}
 	return &quiet
 }

@@ -19,7 +19,7 @@ func TestCommentOmitsNoise(t *testing.T) {
 		d.Findings.New = append(d.Findings.New, result.Finding{Commands: []string{"Add the label"}})
 		d.Warnings = append(d.Warnings, result.Warning{Text: fmt.Sprint("Skipped ", i), Unchanged: true})
 		d.Gaps = append(d.Gaps,
-			effect.FailedDownload(fmt.Sprint("wiki", i), result.Source{File: "wiki.yaml"}, "404 Not Found", false),
+			effect.FailedDownload(fmt.Sprint("wiki", i), result.Source{File: "wiki.yaml"}, effect.Problem("404 Not Found"), false),
 			result.Gap{Kind: result.Unmodelled, Side: "head", Object: result.Ref{Kind: "Release", Name: fmt.Sprint("web", i)}, Text: "bad chart"},
 			effect.Problem("Chart %d is missing.", i).Next("Download it.").Describe(result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll}),
 			result.Gap{Kind: result.Unmodelled, Object: result.Ref{Kind: "Application", Name: fmt.Sprint("addon", i)}, Text: "not rendered"})
@@ -29,7 +29,7 @@ func TestCommentOmitsNoise(t *testing.T) {
 		t.Fatal(err)
 	}
 	for text, want := range map[string]int{
-		"bad chart": 1, "web2": 1, "is missing": 4, "Download it": 1, "addon": 0, "6 unchanged inputs that": 1, "unchanged": 1,
+		"bad chart": 1, "web2": 1, "is missing": 3, "Download it": 1, "addon": 0, "6 unchanged inputs that": 1, "unchanged": 1,
 		"Skipped": 0, "Add the label": 1, "10.97.0.4": 0, "241.1.2.3": 0, "…": 0, "10.244.0.7": 0, "10.244.1.0/24": 1,
 		"404 Not Found": 1, "wiki0": 1, "wiki2": 1, "INCOMPLETE: Chart 0 is missing": 1,
 	} {

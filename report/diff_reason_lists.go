@@ -5,7 +5,6 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/report/htmlreport"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/reason"
 )
 
@@ -14,41 +13,32 @@ const notAnalyzedHeading = "Not analyzed"
 // notAnalyzed is the kind of annotation for an unknown that decides nothing.
 const notAnalyzed result.ChangeKind = "not analyzed"
 
-// obstacles returns the unknowns that leave the check, or one of its conditions, undecided.
-func (v *diffView) obstacles() []result.Gap {
-	return mapped(v.reasonsWith(func(r result.DiffReason) bool { return reason.IsUnknown(r) && r.Decides }), asGap)
+// isObstacle selects the unknowns that leave the check, or one of its conditions, undecided.
+func isObstacle(r result.DiffReason) bool { return reason.IsUnknown(r) && r.Decides }
+
+// isLimitation selects the unknowns that decide nothing. The headline says all about a mesh without proxies.
+func isLimitation(r result.DiffReason) bool {
+	return reason.IsUnknown(r) && !r.Decides && r.Kind != result.ReasonNoProxies
 }
 
-// limitations returns the unknowns that decide nothing. The headline says all about a mesh without proxies.
-func (v *diffView) limitations() []result.Gap {
-	return mapped(v.reasonsWith(func(r result.DiffReason) bool {
-		return reason.IsUnknown(r) && !r.Decides && r.Kind != result.ReasonNoProxies
-	}), asGap)
-}
-
-// unstatedObstacles omits a single obstacle that the headline, the cause and the next step give in full.
-func (v *diffView) unstatedObstacles() []result.Gap {
-	obstacles := v.obstacles()
-	if len(obstacles) == 1 && v.Result == result.GateIncomplete && hasMessage(v.firstReason()) {
-		if problem := effect.MessageOf(obstacles[0]).Problem; ends(problem) == problem {
-			return nil
-		}
-	}
-	return obstacles
-}
+func (v *diffView) obstacles() []result.Gap   { return mapped(v.reasonsWith(isObstacle), asGap) }
+func (v *diffView) limitations() []result.Gap { return mapped(v.reasonsWith(isLimitation), asGap) }
 
 func (w *diffWriter) reasonLists() {
-	obstacles := w.view.unstatedObstacles()
-	if w.o.All {
-		obstacles = w.view.obstacles()
+	w.reasonList(unreadHeading, w.view.unstatedReasons(isObstacle))
+	w.reasonList(notAnalyzedHeading, w.view.unstatedReasons(isLimitation))
+}
+
+func (w *diffWriter) reasonList(heading string, entries []result.Gap) {
+	if !w.o.All {
+		entries = withoutRepeatedProblems(entries)
 	}
-	printUnread(w.Printer, unreadHeading, nil, obstacles, w.o.All)
-	printUnread(w.Printer, notAnalyzedHeading, nil, w.view.limitations(), w.o.All)
+	printUnread(w.Printer, heading, nil, entries, w.o.All)
 }
 
 func (m *markdown) reasonLists() {
-	m.unread(unreadHeading, nil, m.view.unstatedObstacles())
-	m.unread(notAnalyzedHeading, nil, m.view.limitations())
+	m.unread(unreadHeading, nil, m.view.unstatedReasons(isObstacle))
+	m.unread(notAnalyzedHeading, nil, m.view.unstatedReasons(isLimitation))
 }
 
 // reasonSections also returns the section for the diagnostics and gaps that are not reasons.

@@ -42,7 +42,7 @@ var facts = []fact{
 	{"unread source", "no build", "no build", withGap(result.Gap{Kind: result.Unread, Side: "head", Text: "no build"})},
 	{"gap", "hostAliases", "hostAliases", withGap(effect.Unknown("pod-field", editedWorkload,
 		effect.Problem("hostAliases changed.").Next("Test it.")))},
-	{"download", "no chart", "no chart", withGap(effect.FailedDownload("chart", result.Source{}, "no chart.", true))},
+	{"download", "no chart", "no chart", withGap(effect.FailedDownload("chart", result.Source{}, effect.Problem("no chart."), true))},
 	{"invalid document", "bad port", "a manifest could not be read: bad port", func(d *result.Diff) {
 		d.Diagnostics = []result.Diagnostic{{Source: result.Source{File: "a.yaml"}, Side: "head", Text: "bad port"}}
 	}},

@@ -131,6 +131,9 @@ func gapText(g result.Gap, n int, namePods bool) string {
 // refText names an object as people write it, with where it stands.
 func refText(r result.Ref) string {
 	text := r.Kind
+	if r.Kind == effect.DownloadKind {
+		text = "the download of"
+	}
 	if r.Name != "" {
 		text += " " + result.InCluster(strings.TrimPrefix(r.Namespace+"/"+r.Name, "/"), r.Cluster)
 	}

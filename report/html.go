@@ -104,7 +104,7 @@ func (e environment) page(input string) *htmlreport.Page {
 	if d.Base.Mesh.Partial != "" || d.Head.Mesh.Partial != "" {
 		page.Alerts = append(page.Alerts, htmlreport.Message{Style: textui.Warning, Label: "PARTIAL:", Text: "Only one namespace was read."})
 	}
-	for _, a := range alertsOf(d) {
+	for _, a := range view.alertsOf(d) {
 		page.Alerts = append(page.Alerts, htmlreport.Message{Style: a.style, Label: a.label, Text: a.text})
 	}
 	reasons, limitations := view.reasonSections()

@@ -22,7 +22,11 @@ func (c *comparer) reportDownloads() {
 			if gap.Side == "base" {
 				name += " (before the change)"
 			}
-			d.Warnings = append(d.Warnings, result.Warning{Source: gap.Object.Source, Text: name + ": " + gap.Text, Unchanged: gap.Side == ""})
+			message := effect.MessageOf(*gap)
+			message.Problem = name + ": " + message.Problem
+			warning := message.Warning(gap.Object.Source)
+			warning.Unchanged = gap.Side == ""
+			d.Warnings = append(d.Warnings, warning)
 		}
 	}
 }

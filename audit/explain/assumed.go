@@ -16,7 +16,7 @@ func (x *explainer) stateAssumptions(out *result.Outcome, ends []follow.End) {
 	worst, network := follow.Worst(ends), x.ways.Network()
 	if d := network.Doubt(&worst.Path); d.Unknown != "" || d.Placeholder && !d.Identity && worst.Path.Outcome.Failed() {
 		*out = result.Outcome{Fate: dataplane.Unknown.String(), Reason: cmp.Or(d.Unknown, dataplane.NotModeled), Share: out.Share,
-			Text: "depends on missing input: " + d.String()}
+			Text: "depends on missing input: " + d.Message().String()}
 	}
 	for _, step := range worst.Path.Steps {
 		ref := step.Object

@@ -90,6 +90,8 @@ type Outcome struct {
 	Perhaps []string `json:"perhaps,omitempty"`
 	// Notes lists conditions that the outcome depends on and that could not be checked.
 	Notes []string `json:"notes,omitempty"`
+	// In a diff, Message has Text without its advice, and the step that decides an unknown outcome. It is not stored in any file.
+	Message GapMessage `json:"-"`
 
 	RouteDetails
 }

@@ -41,6 +41,8 @@ type Warning struct {
 	Text   string `json:"text"`
 	// True if the warning is about input that could not be read, and that the change does not edit.
 	Unchanged bool `json:"unchanged,omitempty"`
+	// Message has the parts of Text. It is not stored in any file, and most warnings omit it.
+	Message GapMessage `json:"-"`
 }
 
 // Proven returns the part of a comparison that does not result from unread input. A resource that could not be read looks

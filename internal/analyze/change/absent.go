@@ -20,11 +20,11 @@ type absentClients struct {
 	names    []string // of the clients that only the traffic data contains
 	// observedIn has the namespaces of the clients that only the traffic data contains. "" is an unknown namespace.
 	observedIn map[string]bool
-	reasons    map[[2]string]string // by namespace and service account
+	reasons    map[[2]string]effect.Message // by namespace and service account
 }
 
 func newAbsentClients(networks [2]*dataplane.Network, seen *traffic.Seen) *absentClients {
-	a := &absentClients{networks: networks, observedIn: map[string]bool{}, reasons: map[[2]string]string{}}
+	a := &absentClients{networks: networks, observedIn: map[string]bool{}, reasons: map[[2]string]effect.Message{}}
 	if seen != nil {
 		a.names, _ = seen.Strangers(slices.Concat(Workloads(networks[reach.Base]), Workloads(networks[reach.Head])))
 	}
@@ -42,28 +42,29 @@ func (a *absentClients) mayExist(namespace, account string) bool {
 	key := [2]string{namespace, account}
 	reason, known := a.reasons[key]
 	if !known {
-		if a.reason(a.networks[reach.Base], namespace, account) != "" {
+		if a.reason(a.networks[reach.Base], namespace, account).Problem != "" {
 			reason = a.reason(a.networks[reach.Head], namespace, account)
 		}
 		a.reasons[key] = reason
 	}
-	return reason != ""
+	return reason.Problem != ""
 }
 
-// reason explains why one mesh may lack a workload that uses a service account. It returns "" if nothing suggests that.
-func (a *absentClients) reason(network *dataplane.Network, namespace, account string) string {
+// reason explains why one mesh may lack a workload that uses a service account. The result is zero if nothing suggests that.
+func (a *absentClients) reason(network *dataplane.Network, namespace, account string) effect.Message {
 	observed := a.observedIn[namespace] || a.observedIn[""]
 	otherClusters := slices.ContainsFunc(network.Mesh.Views, func(v *mesh.View) bool { return v.MissingClusters != nil })
 	answer := network.MeshInventory().Object(snapshot.Key{Kind: "ServiceAccount", Namespace: namespace, Name: account})
 	for _, snap := range network.Mesh.Snapshot.Clusters() {
 		switch {
 		case observed && (otherClusters || !snap.Running()):
-			return "the traffic data has clients that are not in the input. Add their manifests with -f, or their cluster with --remote"
+			return effect.Problem("the traffic data has clients that are not in the input").
+				Next("Add their manifests with -f, or their cluster with --remote")
 		case answer.Reason != "" && !snap.Running() && (otherClusters || snap.Has(snapshot.Key{Kind: "Namespace", Name: namespace})):
-			return answer.Text()
+			return answer.Message()
 		}
 	}
-	return ""
+	return effect.Message{}
 }
 
 // weighUnconfirmedClient handles a client that may not exist. Only its new failures matter.
@@ -81,9 +82,14 @@ func (c *classifier) weighUnconfirmedClient(v *verdict) {
 func (c *classifier) blockOnUnconfirmedClient(v *verdict) {
 	v.category = unused
 	namespace, account := reach.ParsePrincipal(v.Client.Sources[reach.Base].Principal)
+	reason := c.absent.reasons[[2]string{namespace, account}]
+	nextStep := "To show that the client sends no requests, use --traffic."
+	if reason.NextStep != "" {
+		nextStep = reason.NextStep + ". " + nextStep
+	}
 	c.gaps.Block("absent-client", result.Ref{},
 		effect.Problem("the change breaks requests from service account %s/%s, which is listed in an AuthorizationPolicy.",
 			namespace, account).
-			Explain("No pod in the input uses this service account, but %s.", effect.Wording(c.absent.reasons[[2]string{namespace, account}])).
-			Next("To show that the client sends no requests, use --traffic."))
+			Explain("No pod in the input uses this service account, but %s.", effect.Wording(reason.Problem)).
+			Next("%s", effect.Wording(nextStep)))
 }

@@ -21,7 +21,6 @@ import (
 type finding struct {
 	result.CallChange // with the example that is easiest to read
 	key               findingKey
-	problem           string // After.Text without advice, for a gap that has its own next step
 
 	searched *reach.Destination // of the first request
 
@@ -122,7 +121,6 @@ func (c *collector) add(v *verdict) {
 		f.setExample(v)
 		f.shared = v.blamed.shared
 		f.searched = v.Destination
-		f.problem = strings.TrimSuffix(example.After.Text, ". "+v.nextStep)
 	} else if cmp.Or(distance-f.distance, compareExamples(call, &f.Call), client.ID-f.clientID) < 0 {
 		f.From, f.Call, f.Before, f.After, f.distance = example.From, example.Call, example.Before, example.After, distance
 		f.Call.Client, f.clientID = c.clientAddress(v, call), client.ID
@@ -340,6 +338,7 @@ func setCalls(d *result.Diff, findings []*finding) {
 	d.Calls, d.ClientGroups = list, nil
 	groups := reach.NewClientGroups(d)
 	for i := range list {
+		list[i].After = withNextStep(list[i].After)
 		list[i].ClientGroup = groups.ID(clients[i].names)
 	}
 }

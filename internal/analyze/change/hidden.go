@@ -26,9 +26,6 @@ func (c *classifier) checkNewFault(v *verdict) {
 	}
 	v.category, v.before, v.after = broken, &before, &after
 	if doubt := c.Networks[reach.Head].Doubt(v.NewFault); doubt.Text != "" {
-		after.Judged = false
-		after.Text += ". However, " + doubt.String()
-		v.category = uncertain
-		v.nextStep = doubt.NextStep
+		v.setDoubtful(after, ". However, ", doubt)
 	}
 }

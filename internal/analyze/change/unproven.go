@@ -33,17 +33,17 @@ func (c *classifier) weighAssumptions(v *verdict) {
 		condition = cmp.Or(c.restsOnPlaceholder(v), c.routeInChart(v), c.movesFromAssumedGateway(v))
 	}
 	if condition.Text != "" {
-		v.setDoubtful(describeOutcome(&v.After), condition)
+		v.setDoubtful(describeOutcome(&v.After), ", ", condition)
 	}
 }
 
 // setDoubtful reports an outcome that holds only under a condition.
-func (v *verdict) setDoubtful(outcome result.Outcome, condition dataplane.Doubt) {
+func (v *verdict) setDoubtful(outcome result.Outcome, conjunction string, condition dataplane.Doubt) {
 	outcome.Judged = false
-	outcome.Text += ", " + condition.String()
+	outcome.Text += conjunction + condition.Text
+	outcome.Message.NextStep = condition.NextStep
 	v.category = uncertain
 	v.after = &outcome
-	v.nextStep = condition.NextStep
 }
 
 // isNewService reports a request that was not known to work, to a Service that the change adds.

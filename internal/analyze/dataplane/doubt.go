@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
@@ -21,8 +22,10 @@ type Doubt struct {
 	Unknown     Reason // replaces the outcome in explain and test; empty if the traced outcome is the likely one
 }
 
-// String joins the text and the next step.
-func (d Doubt) String() string { return inventory.Answer{Reason: d.Text, NextStep: d.NextStep}.Text() }
+// Message returns the text as a problem with its next step.
+func (d Doubt) Message() effect.Message {
+	return effect.Problem("%s", effect.Wording(d.Text)).Next("%s", effect.Wording(d.NextStep))
+}
 
 // doubts has nil for a failure that the input always proves. A reason without a row depends on the backend.
 var doubts = map[Reason]func(*Network, *Path) Doubt{

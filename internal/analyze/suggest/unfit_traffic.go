@@ -1,17 +1,17 @@
 package suggest
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+)
 
 // unfitTrafficError reports that the traffic data cannot show what the proxies of the input need.
-type unfitTrafficError struct {
-	problem  string
-	remedies []string // sentences without a final period
-}
+type unfitTrafficError struct{ effect.Message }
 
+// unfitTraffic takes the remedies as sentences without a final period.
 func unfitTraffic(problem string, remedies ...string) *unfitTrafficError {
-	return &unfitTrafficError{problem: problem, remedies: remedies}
+	return &unfitTrafficError{effect.Problem("%s", problem).Next("%s", strings.Join(remedies, ". "))}
 }
 
-func (e *unfitTrafficError) Error() string {
-	return strings.Join(append([]string{e.problem}, e.remedies...), ". ")
-}
+func (e *unfitTrafficError) Error() string { return e.String() }

@@ -3,6 +3,7 @@ package render
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -147,8 +148,9 @@ func (s *step) reportVersions(in *installation) {
 	for _, chart := range in.remoteCharts() {
 		if err := s.store.Failure(chart.Reference); err != nil {
 			isPinned := chart.IsSupplied && chart.IsExact()
-			s.reportDownload(s.object, chart.Name, chart.Repository,
-				fmt.Errorf("%w. The local copy %s was used instead", err, chart.Path), download.IsTemporary(err) && !isPinned)
+			failure := downloadFailure(chart.Repository, err)
+			failure.Explanation += fmt.Sprintf(" The local copy %s was used instead.", chart.Path)
+			s.reportDownload(s.object, chart.Name, failure, download.IsTemporary(err) && !isPinned)
 			if !isPinned && s.store.IsNew(chart.Reference) {
 				s.gaps = append(s.gaps, effect.Bind(effect.Unknown("local-chart-version", s.object,
 					effect.Problem("the release now uses chart %s %s, which might differ from the local copy %s.",
@@ -198,21 +200,35 @@ func (s *step) compareCopies(current *renderedChart) {
 	}
 }
 
+// downloadFailure keeps the error out of the problem, because it can be the whole output of Git.
+func downloadFailure(address string, err error) effect.Message {
+	failure := effect.Problem("the download from %s failed.", cmp.Or(download.Host(address), address))
+	if unknown, isUnknown := errors.AsType[*download.UnknownHostError](err); isUnknown {
+		return failure.Explain("%s.", unknown.Message().Problem).Next("%s.", unknown.Message().NextStep)
+	}
+	return failure.Explain("Error: %v.", err)
+}
+
 // reportDownload records a download that was allowed, but failed.
-func (s *step) reportDownload(user result.Ref, name, address string, err error, isTemporary bool) {
-	text := withoutCredentials(fmt.Sprintf("the download from %s failed: %v.", cmp.Or(download.Host(address), address), err))
-	s.notes, s.gaps = append(s.notes, text), append(s.gaps, effect.FailedDownload(withoutCredentials(name), user.Source, text, isTemporary))
+func (s *step) reportDownload(user result.Ref, name string, failure effect.Message, isTemporary bool) {
+	failure = failure.Edit(withoutCredentials)
+	s.notes = append(s.notes, failure.String())
+	s.gaps = append(s.gaps, effect.FailedDownload(withoutCredentials(name), user.Source, failure, isTemporary))
 }
 
 // omitUnavailable reports a missing chart. After a permanent failure, a comparison is incomplete only if the release changes.
 // A chart that the base revision has is an error, because its resources would otherwise look deleted.
 func (s *step) omitUnavailable(r release.Release, chart helm.Reference, inBase bool, prefix string) {
 	text, failed := prefix+s.store.Unavailable(chart), s.store.Failure(chart) != nil
+	nextStep := "Fix the download of the chart, or supply it with --chart-dir."
 	if err := s.store.Failure(chart); failed {
-		s.reportDownload(r.Object, chart.Name, chart.Repository, err, download.IsTemporary(err))
+		failure := downloadFailure(chart.Repository, err)
+		nextStep = cmp.Or(failure.NextStep, nextStep)
+		s.reportDownload(r.Object, chart.Name, failure, download.IsTemporary(err))
 	}
 	if failed && inBase {
 		s.omit(r, result.Unread, text)
+		s.describeOmission(effect.Problem("%s", text).Next("%s", nextStep))
 		return
 	}
 	r.DownloadFailed = failed
@@ -227,7 +243,7 @@ func (s *step) omitUnavailable(r release.Release, chart helm.Reference, inBase b
 		}
 		s.unanalyzed = append(s.unanalyzed, Unanalyzed{
 			Object: r.Object, Subject: "Release " + r.Name, Digest: r.Digest, Namespace: cmp.Or(r.Namespace, s.targetNamespace),
-			Reason: reason.Next("Fix the download of the chart, or supply it with --chart-dir."),
+			Reason: reason.Next("%s", effect.Wording(nextStep)),
 		})
 	}
 }

@@ -154,6 +154,13 @@ func (s *step) omit(r release.Release, kind result.GapKind, text string) {
 	s.releases, s.gaps = append(s.releases, r), append(s.gaps, r.Gap)
 }
 
+// describeOmission replaces the text of the last call of omit with a message that has several parts.
+func (s *step) describeOmission(m effect.Message) {
+	r := &s.releases[len(s.releases)-1]
+	r.Gap = m.Edit(withoutCredentials).Describe(r.Gap)
+	s.gaps[len(s.gaps)-1] = r.Gap
+}
+
 // setTopic classifies the gap that the step reported last.
 func (s *step) setTopic(topic result.GapTopic) { s.gaps[len(s.gaps)-1].Topic = topic }
 
@@ -164,10 +171,15 @@ func (s *step) assume(format string, args ...any) {
 // fail reports an error. The directories might contain more inputs than the step has read.
 func (s *step) fail(err error, dirs ...source.Path) {
 	failed := release.Release{Digest: s.inputDigest(dirs...)}
-	if build, isBuild := errors.AsType[*buildError](err); isBuild {
+	build, isBuild := errors.AsType[*buildError](err)
+	if isBuild {
 		failed.InvalidResources = build.invalidResources
 	}
 	s.omit(failed, result.Unread, err.Error())
+	if isBuild && build.isDownload {
+		s.describeOmission(effect.Problem("cannot build the kustomization %s, because a download failed.", build.dir).
+			Explain("Error: %v.", build.cause))
+	}
 }
 
 // buildError is the failure of a Kustomize build.
@@ -175,6 +187,7 @@ type buildError struct {
 	dir              source.Path
 	invalidResources []string
 	cause            error
+	isDownload       bool // the cause is the failed download of a remote resource
 }
 
 func (e *buildError) Error() string {
@@ -314,7 +327,7 @@ func (s *step) build(ctx context.Context, b *kustomize.Build) ([]source.Document
 		advice := "Use --allow-network to include it."
 		if remote.Cause != nil {
 			advice = "Its download failed."
-			s.reportDownload(r.Object, url, url, remote.Cause, kustomize.IsTemporary(remote.Cause))
+			s.reportDownload(r.Object, url, downloadFailure(url, remote.Cause), kustomize.IsTemporary(remote.Cause))
 		}
 		s.omitManifests(r, "remote resource "+url+" was not downloaded or analyzed. "+advice)
 		if remote.Cause == nil {
@@ -329,11 +342,12 @@ func (s *step) build(ctx context.Context, b *kustomize.Build) ([]source.Document
 		patches := out.OmittedPatches[r.Object.Source.File]
 		r.Digest, r.Patches = source.Digest(r.Digest, r.Namespace, patches), r.Patches+patches
 	}
-	if err != nil && out.Downloaded && kustomize.IsDownloadError(err) {
-		s.reportDownload(s.object, b.Dir.String(), "a remote Kustomize resource", err, kustomize.IsTemporary(err))
+	isDownload := err != nil && out.Downloaded && kustomize.IsDownloadError(err)
+	if isDownload {
+		s.reportDownload(s.object, b.Dir.String(), downloadFailure("a remote Kustomize resource", err), kustomize.IsTemporary(err))
 	}
 	if err != nil {
-		return nil, &buildError{dir: b.Dir, invalidResources: invalidResources(out.Resources), cause: err}
+		return nil, &buildError{dir: b.Dir, invalidResources: invalidResources(out.Resources), cause: err, isDownload: isDownload}
 	}
 	if s.Tree != nil {
 		s.attributeBuild(b.Dir, out)

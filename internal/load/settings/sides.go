@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/revision"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
@@ -170,7 +171,7 @@ func (c *comparison) describeChanges() {
 		if slices.Equal(before, after) {
 			continue
 		}
-		text := fmt.Sprintf("The setting %s changes from %s to %s.", key, formatValues(before), formatValues(after))
+		text := "The setting " + key + " " + describeEdit(before, after) + "."
 		switch used := c.Check.values[key]; {
 		case describesInput(key):
 		case slices.Equal(used, before):
@@ -180,6 +181,23 @@ func (c *comparison) describeChanges() {
 		}
 		c.warn(cmp.Or(c.Head.Name, c.Base.Name), text)
 	}
+}
+
+// describeEdit omits the values that a list keeps.
+func describeEdit(before, after []string) string {
+	added := effect.Unmatched(after, before, strings.Clone)
+	removed := effect.Unmatched(before, after, strings.Clone)
+	switch {
+	case len(added) == len(after) && len(removed) == len(before):
+		return fmt.Sprintf("changes from %s to %s", formatValues(before), formatValues(after))
+	case len(added) > 0 && len(removed) > 0:
+		return "gains " + formatValues(added) + " and loses " + formatValues(removed)
+	case len(added) > 0:
+		return "gains " + formatValues(added)
+	case len(removed) > 0:
+		return "loses " + formatValues(removed)
+	}
+	return "has the same values in another order"
 }
 
 // describeNewFile warns once about a settings file that the base lacks. It lists the values, because they can weaken the check.

@@ -10,15 +10,18 @@ import (
 
 // FailedDownload describes a chart or remote resource that could not be downloaded. Every report lists these gaps.
 // A temporary failure blocks all checks, so that an outage cannot turn a failure into a pass.
-func FailedDownload(name string, declared result.Source, text string, isTemporary bool) result.Gap {
-	object := result.Ref{Kind: "Download", Name: name, Source: declared}
-	gap := result.Gap{Kind: result.Unmodelled, Code: failedDownloadCode, Object: object, All: true, Counted: true, Text: text}
+func FailedDownload(name string, declared result.Source, m Message, isTemporary bool) result.Gap {
+	object := result.Ref{Kind: DownloadKind, Name: name, Source: declared}
+	gap := result.Gap{Kind: result.Unmodelled, Code: failedDownloadCode, Object: object, All: true, Counted: true}
 	if isTemporary {
 		gap.Blocks = result.BlocksAll
-		gap = Problem("%s", text).Explain("The failure might be temporary.").Next("Wait, and then retry the command.").Describe(gap)
+		m = m.Next("The failure might be temporary, so wait, and then retry the command.")
 	}
-	return gap
+	return m.Describe(gap)
 }
+
+// DownloadKind is the kind of a failed download's object, which is not a resource.
+const DownloadKind = "Download"
 
 // IsFailedDownload recognizes the result of FailedDownload.
 func IsFailedDownload(gap result.Gap) bool { return gap.Code == failedDownloadCode }
@@ -26,7 +29,7 @@ func IsFailedDownload(gap result.Gap) bool { return gap.Code == failedDownloadCo
 // MarkStoredDownloads adds the code to the failed downloads in a snapshot or report of an earlier release.
 func MarkStoredDownloads(gaps []result.Gap) {
 	for i := range gaps {
-		if gaps[i].Code == "" && gaps[i].Object.Kind == "Download" {
+		if gaps[i].Code == "" && gaps[i].Object.Kind == DownloadKind {
 			gaps[i].Code = failedDownloadCode
 		}
 	}

@@ -72,6 +72,11 @@ func (m Message) Describe(gap result.Gap) result.Gap {
 	return gap
 }
 
+// Warning returns a warning with this message.
+func (m Message) Warning(source result.Source) result.Warning {
+	return result.Warning{Source: source, Text: m.String(), Message: m.GapMessage}
+}
+
 // MessageOf returns the parts of a gap's text. If the gap has none, as in a stored file, the whole text is the problem.
 func MessageOf(gap result.Gap) Message {
 	if gap.Message == (result.GapMessage{}) {

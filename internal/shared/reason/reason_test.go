@@ -30,7 +30,7 @@ func TestRecordedOrdersTheReasonsOfAnEarlierRelease(t *testing.T) {
 		Calls:   []result.CallChange{{Fate: result.CallFails}},
 		Gaps: []result.Gap{
 			{Code: "requests", Blocks: result.BlocksRequests}, {Code: "all", Blocks: result.BlocksAll},
-			effect.FailedDownload("chart", result.Source{}, "", true),
+			effect.FailedDownload("chart", result.Source{}, effect.Message{}, true),
 		},
 	}
 	for _, c := range []struct {

@@ -1,12 +1,13 @@
 package download
 
 import (
-	"fmt"
 	"net/http"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 var hostPattern = regexp.MustCompile(`^(?:git::)?(?:[a-z][a-z0-9+.-]*://)?(?:[^/?#]*@)?(\[[0-9a-f:.]+\]|[\w.-]+)(:\d+)?(?:[/:?#]|$)`)
@@ -55,22 +56,28 @@ func (h *Hosts) Allowed() []string {
 // Check returns an error if the host of a URL must not be contacted.
 func (h *Hosts) Check(address string) error {
 	if host := Host(address); h != nil && !h.Trusted && !slices.Contains(h.Known, host) {
-		return unknownHost(host)
+		return &UnknownHostError{host}
 	}
 	return nil
 }
 
-func unknownHost(host string) error {
-	return fmt.Errorf("--allow-network=known does not allow the host %s. "+
-		"To allow it, specify --known-host, or merge a change that adds it to known-host in .mesh-audit.yaml", host)
+// UnknownHostError reports a host that must not be contacted.
+type UnknownHostError struct{ host string }
+
+// Message returns the problem, and the step that allows the host.
+func (e *UnknownHostError) Message() effect.Message {
+	return effect.Problem("--allow-network=known does not allow the host %s", e.host).
+		Next("Allow the host with --known-host %s, or merge a change that adds it to known-host in .mesh-audit.yaml", e.host)
 }
+
+func (e *UnknownHostError) Error() string { return e.Message().String() }
 
 // OnlyHosts returns a transport that contacts only the listed hosts, and the public addresses that they redirect to.
 func OnlyHosts(hosts []string) http.RoundTripper {
 	n := &network{}
 	return roundTripper(func(request *http.Request) (*http.Response, error) {
 		if host := Host(request.URL.Scheme + "://" + request.URL.Host); request.Response == nil && !slices.Contains(hosts, host) {
-			return nil, unknownHost(host)
+			return nil, &UnknownHostError{host}
 		}
 		return n.client(request.URL, request.URL, login{}).Transport.RoundTrip(request)
 	})
