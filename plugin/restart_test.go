@@ -169,6 +169,20 @@ func TestRestartVerdicts(t *testing.T) {
 	}
 }
 
+func TestForgottenSettingExplainsGrowth(t *testing.T) {
+	const selectors = "discoverySelectors: [{matchLabels: {team: shop}}], "
+	cluster := replaced(onStableTag.cluster(), `{defaultConfig: {"discoveryAddress": "istiod-old`,
+		"{"+selectors+`defaultConfig: {"discoveryAddress": "istiod-old`)
+	for i := range 40 {
+		cluster = append(cluster, fmt.Sprintf(`{apiVersion: v1, kind: Service, metadata: {name: job-%d, namespace: batch},
+  spec: {clusterIP: 10.96.1.%[1]d, ports: [{name: http, port: 80}]}}`, i+1))
+	}
+	expectVerdict(t, plugin.ExitOK,
+		`grows by .* because of the settings in which revision new differs from old \(meshConfig.discoverySelectors\).*`+
+			"How to limit the growth - Unless the difference is intended, give revision new the settings of revision old",
+		"--base", writeMesh(t, cluster), "-f", changeFile(t, onStableTag, awaitingMove))
+}
+
 func TestVersionPreview(t *testing.T) {
 	const filter = `{apiVersion: networking.istio.io/v1alpha3, kind: EnvoyFilter, metadata: {name: buffers, namespace: shop},
   spec: {configPatches: [{applyTo: CLUSTER, patch: {operation: MERGE, value: {per_connection_buffer_limit_bytes: 32768}},
@@ -177,6 +191,9 @@ func TestVersionPreview(t *testing.T) {
 	expectVerdict(t, plugin.ExitOK, "2 pods get the new proxy version.*MA2021.*shop/buffers", "--base", base, "--head-istio-version=1.32.0")
 	expectVerdict(t, plugin.ExitOK, "^No difference", "--base", base, "--head-istio-version=1.31.1", "--fail-on=finding")
 	expectVerdict(t, noVerdict, "Istio 1.33.0, which is outside the supported range", "--base", base, "--head-istio-version=1.33.0")
+
+	beforeHarmfulMove := writeMesh(t, awaitingMove.with(func(m *upgradeMesh) { m.meshConfig = registryOnly }).cluster())
+	expectVerdict(t, plugin.ExitOK, "2 pods get the new proxy version", "--base", beforeHarmfulMove, "--head-istio-version=1.32.0")
 
 	future := replaced(onStableTag.cluster(), "pilot:1.31.0", "pilot:1.33.0")
 	expectVerdict(t, noVerdict, "Istio 1.33.0", "--base", writeMesh(t, future), "-f", changeFile(t, onStableTag, awaitingMove))

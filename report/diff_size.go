@@ -96,6 +96,9 @@ func (v *diffView) growthAdvice() (entries []string) {
 			r.Title, bytesText(r.SavedBytes), bytesText(r.PerProxy.Base), bytesText(r.PerProxy.Head), count(r.Proxies, "proxy", "proxies"),
 			text, r.Risk))
 	}
+	if move := effect.MoveWithSettings(v.Diff, v.LargeGrowth.Inputs[:min(1, len(v.LargeGrowth.Inputs))]); move != nil {
+		entries = append(entries, "Unless the difference is intended, give revision "+move.To+" the settings of revision "+move.From+".")
+	}
 	if advice := v.selectorAdvice(); advice != "" {
 		entries = append(entries, advice)
 	}

@@ -105,14 +105,21 @@ func (r *restart) withPendingMove(pod snapshot.Pod, current, target string) snap
 	if editsRevision || r.edits.ProxyConfigs && !sameProxy(r.before.reinjected(pod, current, target).Proxy, moved.Proxy) {
 		return moved
 	}
+	if r.previewsVersion() { // every revision gets that version, so the move is not needed to check it
+		return r.withNewSettings(pod)
+	}
 	return pod
+}
+
+func (r *restart) previewsVersion() bool {
+	return r.before.overrides.IstioVersion != r.after.overrides.IstioVersion
 }
 
 // withPreviewedVersion assumes that the preview of an Istio version also upgrades the proxies that no injector adds,
 // if they have istiod's version. Otherwise, only an edit of their manifests changes them.
 func (r *restart) withPreviewedVersion(pod snapshot.Pod) snapshot.Pod {
 	revision := r.after.Serving(&pod)
-	if r.before.overrides.IstioVersion != r.after.overrides.IstioVersion && r.before.imageFor(pod, revision) == pod.Proxy.Image {
+	if r.previewsVersion() && r.before.imageFor(pod, revision) == pod.Proxy.Image {
 		proxy := *pod.Proxy
 		proxy.Image = r.after.imageFor(pod, revision)
 		pod.Proxy = &proxy

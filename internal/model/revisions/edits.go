@@ -16,7 +16,7 @@ import (
 
 // Edits are the parts of a change that can alter the result of a pod's restart, other than tags and injection labels.
 type Edits struct {
-	// Settings has the revisions with another version, other variables or another mesh configuration.
+	// Settings has the revisions with another image, other variables or another mesh configuration.
 	Settings sets.Set[string]
 	// Resources has the revisions for which a resource with their label differs.
 	Resources sets.Set[string]
@@ -30,14 +30,15 @@ type Edits struct {
 func EditsBetween(before, after *Index) Edits {
 	base, head := before.primary, after.primary
 	was, is := before.overrides, after.overrides
+	overridesSettings := was.MeshConfigYAML != is.MeshConfigYAML || !maps.Equal(was.Env, is.Env)
 	e := Edits{
 		Settings: sets.New[string](), Resources: sets.New[string](),
 		ProxyConfigs: !slices.EqualFunc(base.ProxyConfigs, head.ProxyConfigs, sameProxyConfig),
-		Overrides:    was.IstioVersion != is.IstioVersion || was.MeshConfigYAML != is.MeshConfigYAML || !maps.Equal(was.Env, is.Env),
+		Overrides:    was.IstioVersion != is.IstioVersion || overridesSettings,
 		ProxyFilters: !slices.EqualFunc(proxyFilters(base), proxyFilters(head), sameFilter),
 	}
 	for revision := range after.istiods {
-		if e.Overrides || !before.Installed(revision) || !reflect.DeepEqual(before.settingsOf(revision), after.settingsOf(revision)) {
+		if overridesSettings || !before.Installed(revision) || !reflect.DeepEqual(before.settingsOf(revision), after.settingsOf(revision)) {
 			e.Settings.Insert(revision)
 		}
 	}

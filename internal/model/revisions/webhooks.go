@@ -22,31 +22,39 @@ type webhook struct {
 	pods     labels.Selector
 }
 
-// indexWebhooks reads the tags, and files each webhook under the namespaces that it selects.
-func (x *Index) indexWebhooks() {
-	x.webhooks = map[string][]webhook{}
+// indexTags also finds the revision that injects by default.
+func (x *Index) indexTags() {
 	for i := range x.cluster.Webhooks {
 		config := &x.cluster.Webhooks[i]
 		if tag := config.Labels[TagKey]; tag != "" {
 			x.tags[tag] = &config.Meta
 		}
-		for _, rule := range config.Webhooks {
-			if rule.Name == defaultWebhook {
-				x.injectsByDefault = revisionOf(&config.Meta)
-			}
-			if rule.NamespaceSelector != nil || rule.ObjectSelector != nil { // a webhook that is derived from Helm values has neither
-				x.addWebhook(selectorOf(rule.NamespaceSelector), webhook{revisionOf(&config.Meta), selectorOf(rule.ObjectSelector)})
-			}
+		if slices.ContainsFunc(config.Webhooks, func(rule snapshot.WebhookRule) bool { return rule.Name == defaultWebhook }) {
+			x.injectsByDefault = revisionOf(&config.Meta)
 		}
 	}
 }
 
-func (x *Index) addWebhook(selector labels.Selector, hook webhook) {
+// indexWebhooks files each webhook under the namespaces that it selects.
+func (x *Index) indexWebhooks() map[string][]webhook {
+	webhooks := map[string][]webhook{}
+	for i := range x.cluster.Webhooks {
+		config := &x.cluster.Webhooks[i]
+		for _, rule := range config.Webhooks {
+			if rule.NamespaceSelector != nil || rule.ObjectSelector != nil { // a webhook that is derived from Helm values has neither
+				x.addWebhook(webhooks, selectorOf(rule.NamespaceSelector), webhook{revisionOf(&config.Meta), selectorOf(rule.ObjectSelector)})
+			}
+		}
+	}
+	return webhooks
+}
+
+func (x *Index) addWebhook(webhooks map[string][]webhook, selector labels.Selector, hook webhook) {
 	for i := range x.cluster.Namespaces {
 		ns := &x.cluster.Namespaces[i]
 		selected := selector.Matches(labels.Merge(ns.Labels, labels.Set{corev1.LabelMetadataName: ns.Name}))
 		if selected && !ns.Implied && !slices.Contains(ignoredNamespaces, ns.Name) {
-			x.webhooks[ns.Name] = append(x.webhooks[ns.Name], hook)
+			webhooks[ns.Name] = append(webhooks[ns.Name], hook)
 		}
 	}
 }
@@ -62,7 +70,7 @@ func selectorOf(s *metav1.LabelSelector) labels.Selector {
 
 // Matching returns the revisions whose webhooks select a pod.
 func (x *Index) Matching(pod *snapshot.Pod) (revisions []string) {
-	for _, hook := range x.webhooks[pod.Namespace] {
+	for _, hook := range x.webhooks()[pod.Namespace] {
 		if hook.pods.Matches(labels.Set(pod.Labels)) {
 			revisions = append(revisions, hook.revision)
 		}
