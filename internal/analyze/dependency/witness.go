@@ -157,7 +157,9 @@ func (r Request) IsDirect() bool {
 		path := &r.Before.Paths[i]
 		own, next := proxiesOn(path)
 		svc, last := path.BackendService(), path.Last().Flow
-		if own == nil || next != nil || svc == nil || last.Endpoint == nil || last.Endpoint.TLS != nil || last.At.InMesh() {
+		isPlain := last.Endpoint != nil && last.Endpoint.TLS == nil && !last.Endpoint.ProxyProtocol
+		hasOneProxy := own != nil && next == nil
+		if !hasOneProxy || !isPlain || svc == nil || last.At.InMesh() {
 			return false
 		}
 		isNamedHost := svc.Host == cmp.Or(r.Destination.Pattern, ServiceHost(r.Host)) && path.Backend().Port == r.Request.Port

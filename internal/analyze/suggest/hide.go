@@ -1,8 +1,11 @@
 package suggest
 
 import (
+	"net/netip"
 	"slices"
 	"time"
+
+	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -93,7 +96,7 @@ func (a *advisor) mayHide(ref result.Ref, users map[string]map[string]bool) bool
 		return false
 	}
 	host := a.servicesOf(ref)[0].Host
-	if len(otherNamespaces(sortedKeys(users[host]), ref)) > 0 || a.hasExportedRoute(host, ref.Namespace) {
+	if len(otherNamespaces(sortedKeys(users[host]), ref)) > 0 || a.hasExportedRoute(host, ref.Namespace) || a.hasClaimedEndpoint(ref) {
 		return false
 	}
 	sidecars := a.sidecarsThatLose(ref)
@@ -110,6 +113,39 @@ func (a *advisor) hasExportedRoute(host, namespace string) bool {
 	isOther := func(name string) bool { return name != "." && name != namespace }
 	isExported := func(vs *mesh.VirtualService) bool { return slices.ContainsFunc(vs.ExportTo, isOther) }
 	return slices.ContainsFunc(a.views, func(view *mesh.View) bool { return slices.ContainsFunc(a.index(view).RoutesTo[host], isExported) })
+}
+
+// hasClaimedEndpoint reports whether a ServiceEntry has the port and address of one of a headless Service's endpoints.
+// It would take over that endpoint's requests, and the traces reach only one endpoint.
+func (a *advisor) hasClaimedEndpoint(ref result.Ref) bool {
+	svc := a.servicesOf(ref)[0]
+	if !svc.Headless() {
+		return false
+	}
+	isShared := func(entryPort *networking.ServicePort) bool {
+		return slices.ContainsFunc(svc.Ports, func(port mesh.Port) bool { return port.Number == int(entryPort.GetNumber()) })
+	}
+	var claimed []string
+	for i := range a.snap.ServiceEntries {
+		if spec := a.snap.ServiceEntries[i].Spec; slices.ContainsFunc(spec.GetPorts(), isShared) {
+			claimed = append(claimed, spec.GetAddresses()...)
+		}
+	}
+	isClaimed := func(endpoint snapshot.SliceEndpoint) bool {
+		return slices.ContainsFunc(claimed, func(addresses string) bool { return containsAny(addresses, endpoint.Addresses) })
+	}
+	return slices.ContainsFunc(a.snap.Slices, func(slice snapshot.EndpointSlice) bool {
+		return slice.Namespace == ref.Namespace && slice.Service == ref.Name && slices.ContainsFunc(slice.Endpoints, isClaimed)
+	})
+}
+
+// containsAny reports whether an address or CIDR range includes one of some addresses.
+func containsAny(addressOrRange string, addresses []string) bool {
+	prefix, _ := netip.ParsePrefix(addressOrRange) // an invalid prefix contains nothing
+	return slices.ContainsFunc(addresses, func(text string) bool {
+		address, _ := netip.ParseAddr(text)
+		return text == addressOrRange || prefix.Contains(address)
+	})
 }
 
 // sidecarsThatLose returns a proxy for each workload in another namespace that receives a Service.

@@ -47,6 +47,10 @@ func TestHidesOnlyServicesThatStayReachable(t *testing.T) {
 	const routed = "hosts: [kubelet], tcp: [{route: [{destination: {host: kubelet}}]}]"
 	const vm = "template: {serviceAccount: vm}, metadata: {labels: {app: vm}}"
 	exporter := nodeService("ops/exporter", 9100, "")
+	entryFor := func(addresses string) string {
+		return object("ServiceEntry", "ops/printer", "hosts: [printer.example], addresses: ["+addresses+"], resolution: STATIC, "+
+			"endpoints: [{address: 192.0.2.1}], ports: [{name: tcp, number: 10250, protocol: TCP}]")
+	}
 	for name, c := range map[string]struct {
 		config, others, traffic string
 		options                 Options
@@ -68,8 +72,11 @@ func TestHidesOnlyServicesThatStayReachable(t *testing.T) {
 		"TLS for a virtual machine": {
 			others: object("WorkloadGroup", "api/vm", vm) + object("DestinationRule", "api/tls", "workloadSelector: {matchLabels: {app: vm}}, "+tls),
 		},
-		"a leftover route": {others: object("VirtualService", "ops/kubelet", routed)},
-		"a private route":  {others: object("VirtualService", "ops/kubelet", "exportTo: [.], "+routed), want: "ops/kubelet"},
+		"the PROXY protocol":                 {others: object("DestinationRule", "ops/header", "host: kubelet.ops@, trafficPolicy: {proxyProtocol: {}}")},
+		"a ServiceEntry for some endpoints":  {others: entryFor("10.1.0.32/29")},
+		"a ServiceEntry for other addresses": {others: entryFor("10.2.0.0/24"), want: "ops/kubelet"},
+		"a leftover route":                   {others: object("VirtualService", "ops/kubelet", routed)},
+		"a private route":                    {others: object("VirtualService", "ops/kubelet", "exportTo: [.], "+routed), want: "ops/kubelet"},
 		"an owner": {
 			others: nodeService("ops/exporter", 9100, "ownerReferences: [{apiVersion: example.com/v1, kind: Agent, name: a, uid: a}], "),
 			want:   "ops/kubelet",
