@@ -140,7 +140,10 @@ func TestRestartVerdicts(t *testing.T) {
 			`1 proxy moves.*the settings in which revision new differs from old \(meshConfig.outboundTrafficPolicy\)`,
 		},
 		{"image triggers a harmless move", awaitingMove.cluster(), newImage(awaitingMove), plugin.ExitOK, "1 proxy moves"},
-		{"image triggers the loss of a setting", awaitingLossOfDNS, newImage(withoutDNS), plugin.ExitYes, "users.db.example"},
+		{
+			"image triggers the loss of a setting", awaitingLossOfDNS, newImage(withoutDNS), plugin.ExitYes,
+			"users.db.example.*settings that the running pods lack",
+		},
 		{"image of a current pod", withDatabases.cluster(), newImage(withDatabases), plugin.ExitOK, "^No difference"},
 		{"unrelated edit before the loss of a setting", awaitingLossOfDNS, unrelated, plugin.ExitOK, "^No new failures"},
 		{"repair before the loss of a setting", awaitingLossOfDNS, configOfNew(withDatabases), plugin.ExitOK, "^No difference"},
@@ -166,6 +169,20 @@ func TestRestartVerdicts(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			expectVerdict(t, c.want, c.pattern, "--base", writeMesh(t, c.cluster), "-f", writeMesh(t, c.change))
 		})
+	}
+}
+
+// A snapshot is often older than the base revision, so its pod templates differ from both revisions.
+func TestOnlyAnEditTriggersAPendingRestart(t *testing.T) {
+	pending := awaitingMove.with(func(m *upgradeMesh) { m.meshConfig = registryOnly })
+	on := writeMesh(t, pending.cluster())
+	web := func(pairs ...string) string {
+		return writeMesh(t, replaced(matching(pending.manifests(), "name: web"), pairs...))
+	}
+	for _, drift := range [][]string{{"image: app", "image: app2"}, {"image: app", "image: app2", "8080", "8081"}} {
+		base, head := web(drift...), web(slices.Concat([]string{"image: app", "image: app3"}, drift)...)
+		expectVerdict(t, plugin.ExitYes, "REGISTRY_ONLY", "--on", on, "--base", base, "--head", head)
+		expectVerdict(t, plugin.ExitOK, "^No difference", "--on", on, "--base", base, "--head", web(drift...))
 	}
 }
 

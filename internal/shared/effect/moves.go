@@ -32,6 +32,8 @@ func startsMove(in *result.Input, move *result.RevisionMove) bool {
 		return true
 	case ref.Kind == "Namespace":
 		return editsLabel && slices.Contains(move.Namespaces, ref.Name)
+	case in.Base.IsZero() && (ref.Name == "istiod-"+move.To || ref.Name == "istio-"+move.To): // the workloads follow a new revision
+		return true
 	case IsWorkload(ref.Kind), ref.Kind == "Gateway.gateway.networking.k8s.io":
 		return (editsLabel || move.Starts == result.MoveOnApply) && slices.Contains(move.Namespaces, ref.Namespace)
 	}
