@@ -1,11 +1,9 @@
 package suggest
 
 import (
-	"net/netip"
 	"slices"
+	"sync"
 	"time"
-
-	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -60,6 +58,7 @@ func (a *advisor) unusedGroups(costly []result.Ref, users map[string]map[string]
 		return nil
 	}
 	a.addVirtualMachines(a.network)
+	hasClient := a.clientTest(users)
 	var examined []result.Ref
 	for _, ref := range costly {
 		if slices.Contains(examined, ref) {
@@ -67,7 +66,7 @@ func (a *advisor) unusedGroups(costly []result.Ref, users map[string]map[string]
 		}
 		group := a.withListenerRivals(ref)
 		examined = append(examined, group...)
-		if !slices.ContainsFunc(group, func(member result.Ref) bool { return !a.mayHide(member, users) }) {
+		if !slices.ContainsFunc(group, func(member result.Ref) bool { return !a.mayHide(member, hasClient) }) {
 			groups = append(groups, group)
 		}
 	}
@@ -87,65 +86,43 @@ func (a *advisor) canShowUnused() bool {
 	return staleDays <= maxStaleDays && slices.ContainsFunc(a.sidecarClients(), (*client).hasPeriod)
 }
 
-func (a *advisor) mayHide(ref result.Ref, users map[string]map[string]bool) bool {
+// clientTest returns a test for a known client in another namespace. A broad policy or a scraper makes a Sidecar keep a host,
+// but might not show any use. The evidence of scope's marks then decides.
+func (a *advisor) clientTest(users map[string]map[string]bool) func(host string, ref result.Ref) bool {
+	clients := sync.OnceValue(func() map[string]map[string]bool {
+		review := ReviewUsage(a.ctx, a.current, a.dependencies, a.Options)
+		if review.mismatch != nil {
+			return users
+		}
+		return review.usersByHost()
+	})
+	mayShowNoUse := func(r dependency.Record) bool { return r.Kind == dependency.Scrape || a.isBroadPermission(&r) }
+	return func(host string, ref result.Ref) bool {
+		hasClientIn := func(byHost map[string]map[string]bool) bool {
+			return len(otherNamespaces(sortedKeys(byHost[host]), ref)) > 0
+		}
+		return hasClientIn(users) && (!slices.ContainsFunc(a.dependencies.Clients(host), mayShowNoUse) || hasClientIn(clients()))
+	}
+}
+
+func (a *advisor) mayHide(ref result.Ref, hasClient func(host string, ref result.Ref) bool) bool {
 	service := snapshot.Find(a.snap.Services, inventory.KeyOf(ref))
-	if _, canRestrict := a.clientNamespaces(ref, users); !canRestrict || service == nil {
+	if _, canRestrict := a.clientNamespaces(ref, nil); !canRestrict || service == nil {
 		return false
 	}
 	if service.Ownership != nil && len(service.Ownership.Owners) > 0 { // an operator such as Strimzi removes the annotations of other tools
 		return false
 	}
 	host := a.servicesOf(ref)[0].Host
-	if len(otherNamespaces(sortedKeys(users[host]), ref)) > 0 || a.hasExportedRoute(host, ref.Namespace) || a.hasClaimedEndpoint(ref) {
+	if a.hasUntracedRisk(ref) {
 		return false
 	}
 	sidecars := a.sidecarsThatLose(ref)
-	if len(sidecars) == 0 {
-		return true
-	}
 	mayBlock := func(proxy *mesh.Proxy) bool { return mayBlockUnknownHosts(a.base.scopeOf(proxy)) }
 	// One sidecar is enough to rule out a server in the mesh.
-	return !slices.ContainsFunc(sidecars, mayBlock) && !slices.ContainsFunc(a.requestsTo(host, sidecars[:1]), a.dependsOnMesh)
-}
-
-// hasExportedRoute reports a route to a host that other namespaces see. Passthrough would skip it, even if it only rewrites a header.
-func (a *advisor) hasExportedRoute(host, namespace string) bool {
-	isOther := func(name string) bool { return name != "." && name != namespace }
-	isExported := func(vs *mesh.VirtualService) bool { return slices.ContainsFunc(vs.ExportTo, isOther) }
-	return slices.ContainsFunc(a.views, func(view *mesh.View) bool { return slices.ContainsFunc(a.index(view).RoutesTo[host], isExported) })
-}
-
-// hasClaimedEndpoint reports whether a ServiceEntry has the port and address of one of a headless Service's endpoints.
-// It would take over that endpoint's requests, and the traces reach only one endpoint.
-func (a *advisor) hasClaimedEndpoint(ref result.Ref) bool {
-	svc := a.servicesOf(ref)[0]
-	if !svc.Headless() {
-		return false
-	}
-	isShared := func(entryPort *networking.ServicePort) bool {
-		return slices.ContainsFunc(svc.Ports, func(port mesh.Port) bool { return port.Number == int(entryPort.GetNumber()) })
-	}
-	var claimed []string
-	for i := range a.snap.ServiceEntries {
-		if spec := a.snap.ServiceEntries[i].Spec; slices.ContainsFunc(spec.GetPorts(), isShared) {
-			claimed = append(claimed, spec.GetAddresses()...)
-		}
-	}
-	isClaimed := func(endpoint snapshot.SliceEndpoint) bool {
-		return slices.ContainsFunc(claimed, func(addresses string) bool { return containsAny(addresses, endpoint.Addresses) })
-	}
-	return slices.ContainsFunc(a.snap.Slices, func(slice snapshot.EndpointSlice) bool {
-		return slice.Namespace == ref.Namespace && slice.Service == ref.Name && slices.ContainsFunc(slice.Endpoints, isClaimed)
-	})
-}
-
-// containsAny reports whether an address or CIDR range includes one of some addresses.
-func containsAny(addressOrRange string, addresses []string) bool {
-	prefix, _ := netip.ParsePrefix(addressOrRange) // an invalid prefix contains nothing
-	return slices.ContainsFunc(addresses, func(text string) bool {
-		address, _ := netip.ParseAddr(text)
-		return text == addressOrRange || prefix.Contains(address)
-	})
+	first := sidecars[:min(1, len(sidecars))]
+	isDirect := !slices.ContainsFunc(sidecars, mayBlock) && !slices.ContainsFunc(a.requestsTo(host, first), a.dependsOnMesh)
+	return isDirect && !hasClient(host, ref)
 }
 
 // sidecarsThatLose returns a proxy for each workload in another namespace that receives a Service.

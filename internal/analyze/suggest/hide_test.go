@@ -75,8 +75,18 @@ func TestHidesOnlyServicesThatStayReachable(t *testing.T) {
 		"the PROXY protocol":                 {others: object("DestinationRule", "ops/header", "host: kubelet.ops@, trafficPolicy: {proxyProtocol: {}}")},
 		"a ServiceEntry for some endpoints":  {others: entryFor("10.1.0.32/29")},
 		"a ServiceEntry for other addresses": {others: entryFor("10.2.0.0/24"), want: "ops/kubelet"},
-		"a leftover route":                   {others: object("VirtualService", "ops/kubelet", routed)},
-		"a private route":                    {others: object("VirtualService", "ops/kubelet", "exportTo: [.], "+routed), want: "ops/kubelet"},
+		"a tunnel": {
+			others: object("DestinationRule", "ops/tunnel", "host: kubelet, trafficPolicy: {tunnel: {targetHost: a.example, targetPort: 443}}"),
+		},
+		"a server that speaks first": {others: nodeService("ops/db", 3306, ""), want: "ops/db ops/kubelet"},
+		"an HTTP host on its port": {
+			others: nodeService("ops/db", 3306, "") + external("ops/admin", "admin.example", 3306, "HTTP"), want: "ops/kubelet",
+		},
+		"a policy for the whole mesh": {
+			others: object("AuthorizationPolicy", "istio-system/all", "rules: [{from: [{source: {namespaces: [shop]}}]}]"), want: "ops/kubelet",
+		},
+		"a leftover route": {others: object("VirtualService", "ops/kubelet", routed)},
+		"a private route":  {others: object("VirtualService", "ops/kubelet", "exportTo: [.], "+routed), want: "ops/kubelet"},
 		"an owner": {
 			others: nodeService("ops/exporter", 9100, "ownerReferences: [{apiVersion: example.com/v1, kind: Agent, name: a, uid: a}], "),
 			want:   "ops/kubelet",
