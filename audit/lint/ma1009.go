@@ -18,6 +18,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 	"github.com/mesh-audit/mesh-audit/internal/shared/yamltext"
 )
 
@@ -114,21 +115,28 @@ func (p *Pass) mismatches(view *mesh.View, setting map[string]*destinationRule, 
 		found[of].addHost(view, host, m.rule)
 		return found[of]
 	}
+	var clusters xdslist.Segments[*result.Resource, []*result.Resource]
+	suspects := func(segment []*result.Resource) []*result.Resource {
+		return slices.DeleteFunc(slices.Clone(segment), func(r *result.Resource) bool {
+			_, isSuspect := p.tlsSuspect(view, r, setting, past)
+			return !isSuspect
+		})
+	}
 	for s, callers := range p.callers() {
 		at := p.Proxy(callers[0])
 		if at.View != view {
 			continue
 		}
 		client := handshakeClient{at.Kind, at.Cluster, at.Network, p.redirected(callers[0])}
-		for _, r := range s.Resources.CDS {
-			m, isSuspect := p.tlsSuspect(view, r, setting, past)
-			if !isSuspect || !p.leadsTo(s, r.Name) {
+		for _, r := range xdslist.Convert(&clusters, s.Resources.CDS, suspects) {
+			if !p.leadsTo(s, r.Name) {
 				continue
 			}
 			check := checks.failure(s, at, client, r)
 			if check == nil {
 				continue
 			}
+			m, _ := p.tlsSuspect(view, r, setting, past)
 			if !check.isCurrent || check.rule != m.rule {
 				check.rule, check.isCurrent, check.mismatches = m.rule, true, nil
 				for _, failed := range p.mismatchesAt(view, r, m, check.failing, past[r.Name]) {

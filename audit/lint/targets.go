@@ -3,6 +3,7 @@ package lint
 import (
 	"iter"
 	"math/big"
+	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -11,11 +12,12 @@ import (
 
 // targetIndex holds the destinations of each scope as a bit set, because hundreds of scopes can each have thousands of them.
 type targetIndex struct {
-	names    []string
-	ids      map[string]int
-	byScope  map[*result.Scope]*big.Int
-	byRoutes map[xdslist.PartsKey]*big.Int // overrides lead to the same destinations
-	hosts    xdslist.Segments[*result.Part, []int]
+	names     []string
+	ids       map[string]int
+	byScope   map[*result.Scope]*big.Int
+	byRoutes  map[xdslist.PartsKey]*big.Int // overrides lead to the same destinations
+	hosts     xdslist.Segments[*result.Part, []int]
+	listeners xdslist.Segments[*result.Resource, []int]
 }
 
 func (x *targetIndex) of(s *result.Scope) *big.Int {
@@ -41,11 +43,18 @@ func (x *targetIndex) of(s *result.Scope) *big.Int {
 		}
 		set.Or(set, x.byRoutes[key])
 	}
-	for _, r := range s.Resources.LDS {
-		setBits(set, x.idsOf(xdslist.Parts(r)))
+	for _, ids := range x.listeners.Of(s.Resources.LDS, x.idsOfListeners) {
+		setBits(set, ids)
 	}
 	x.byScope[s] = set
 	return set
+}
+
+func (x *targetIndex) idsOfListeners(listeners []*result.Resource) (ids []int) {
+	for _, r := range listeners {
+		ids = append(ids, x.idsOf(xdslist.Parts(r))...)
+	}
+	return slices.Compact(ids) // the listeners of a headless Service's endpoints lead to one cluster
 }
 
 func (x *targetIndex) idsOf(parts []*result.Part) (ids []int) {

@@ -38,6 +38,9 @@ func AddressConflicts(listeners, own []*listenerv3.Listener, isAdded func(name s
 	}
 	hasAdded := slices.ContainsFunc(listeners, func(l *listenerv3.Listener) bool { return isAdded(l.GetName()) })
 	for _, added := range []bool{false, true} {
+		if added && !hasAdded {
+			break
+		}
 		for _, l := range listeners {
 			at := socketOf(l)
 			if at.port == 0 || isAdded(l.GetName()) != added {
