@@ -3,7 +3,6 @@ package lint
 import (
 	"hash/maphash"
 
-	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/mesh-audit/mesh-audit/audit/follow"
@@ -138,14 +137,7 @@ func (h *handshakeChecks) hash(r *result.Resource) uint64 {
 		return sum
 	}
 	message, isRetained := r.Message.(proto.Message)
-	if c, isCluster := message.(*clusterv3.Cluster); isCluster {
-		message = &clusterv3.Cluster{
-			ClusterDiscoveryType: c.GetClusterDiscoveryType(), LoadAssignment: c.GetLoadAssignment(),
-			TransportSocket: c.GetTransportSocket(), TransportSocketMatches: c.GetTransportSocketMatches(),
-			TypedExtensionProtocolOptions: c.GetTypedExtensionProtocolOptions(),
-		}
-	}
-	encoded, err := proto.MarshalOptions{Deterministic: true}.Marshal(message)
+	encoded, err := proto.MarshalOptions{Deterministic: true}.Marshal(dataplane.HandshakeFields(message))
 	sum = maphash.Bytes(h.seed, encoded)
 	if !isRetained || err != nil { // the content is unknown, so the resource equals only itself
 		sum = maphash.Comparable(h.seed, r)
