@@ -37,7 +37,7 @@ func Example() {
 	if err := report.Scope(&text, prediction, report.ScopeOptions{}); err != nil {
 		log.Fatal(err)
 	}
-	headline, _, _ := bytes.Cut(text.Bytes(), []byte(". "))
+	headline, _, _ := bytes.Cut(text.Bytes(), []byte(".\n"))
 	fmt.Printf("%s\n", headline)
 
 	// Output:

@@ -72,7 +72,9 @@ func TestHidesOnlyServicesThatStayReachable(t *testing.T) {
 		"TLS for a virtual machine": {
 			others: object("WorkloadGroup", "api/vm", vm) + object("DestinationRule", "api/tls", "workloadSelector: {matchLabels: {app: vm}}, "+tls),
 		},
-		"the PROXY protocol":                 {others: object("DestinationRule", "ops/header", "host: kubelet.ops@, trafficPolicy: {proxyProtocol: {}}")},
+		"the PROXY protocol": {
+			others: object("DestinationRule", "ops/header", "host: kubelet.ops@, trafficPolicy: {proxyProtocol: {}}"),
+		},
 		"a ServiceEntry for some endpoints":  {others: entryFor("10.1.0.32/29")},
 		"a ServiceEntry for other addresses": {others: entryFor("10.2.0.0/24"), want: "ops/kubelet"},
 		"a tunnel": {
