@@ -47,7 +47,7 @@ func TestDiffSuccessors(t *testing.T) {
 	for name, c := range map[string]struct{ base, head, want string }{
 		"a caller comes under a Sidecar": {
 			pair + far + injecting(false) + out("{hosts: ['./*']}"), pair + far + injecting(true) + out("{hosts: ['./*']}"),
-			`GET http://far\.b\.svc\S+/ from a/\S+ .* → blocked by .*REGISTRY_ONLY\S* because Namespace a `,
+			`GET http://far\.b\.svc\S+/ from a/\S+ .* → blocked by .*REGISTRY_ONLY, after the pods restart because Namespace a `,
 		},
 		"a caller comes under no Sidecar":      {pair + far + injecting(false), pair + far + injecting(true), ""},
 		"a caller comes under REGISTRY_ONLY":   {bare(pair, "web") + out("{hosts: ['*/*']}"), pair + out("{hosts: ['*/*']}"), `tls://\*:443 from a/web-\S+ .*REGISTRY_ONLY\S* because Deployment a/web`},

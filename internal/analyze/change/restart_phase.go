@@ -95,7 +95,7 @@ func (a *Analysis) addOtherPhase(ctx context.Context, head Side, r *restarts) er
 func (a *Analysis) mergePhases(earlier []*finding, isCompared func(*reach.Destination) bool) {
 	before, after := runningClients(earlier), runningClients(a.findings)
 	for _, f := range a.findings {
-		if f.Callers > 0 && !before[f.identity()] && (isCompared == nil || isCompared(f.searched)) {
+		if f.hasRunningClient() && !before[f.identity()] && (isCompared == nil || isCompared(f.searched)) {
 			f.After.Text += afterRestart
 		}
 	}
@@ -108,11 +108,13 @@ func (a *Analysis) mergePhases(earlier []*finding, isCompared func(*reach.Destin
 	slices.SortStableFunc(a.findings, func(x, y *finding) int { return slices.Compare(x.rank[:], y.rank[:]) })
 }
 
-// runningClients is false for a finding that has only idle clients. They show at once what running pods show only after a restart.
+// hasRunningClient is false if a finding has only idle clients. They show at once what running pods show only after a restart.
+func (f *finding) hasRunningClient() bool { return f.Callers > 0 || f.IdleCallers == 0 }
+
 func runningClients(findings []*finding) map[findingKey]bool {
 	hasRunningClient := map[findingKey]bool{}
 	for _, f := range findings {
-		hasRunningClient[f.identity()] = hasRunningClient[f.identity()] || f.Callers > 0 || f.IdleCallers == 0
+		hasRunningClient[f.identity()] = hasRunningClient[f.identity()] || f.hasRunningClient()
 	}
 	return hasRunningClient
 }
@@ -128,7 +130,8 @@ func (f *finding) identity() findingKey {
 // The state before the restart then equals the base, which saves a third prediction and its traces.
 func (a *Analysis) keepsRunningMesh(head *mesh.Mesh, r *restarts) bool {
 	startsOnApply := slices.ContainsFunc(a.diff().RevisionMoves, func(m result.RevisionMove) bool { return m.Starts == result.MoveOnApply })
-	if r.hasImmediate || startsOnApply || slices.ContainsFunc(r.waiting, func(p waitingPod) bool { return p.moves && dropsGateways(p.before) }) {
+	mayLoseGateway := func(p waitingPod) bool { return p.moves && dropsGateways(p.before) }
+	if r.hasImmediate || startsOnApply || slices.ContainsFunc(r.waiting, mayLoseGateway) {
 		return false
 	}
 	discoversByLabel := slices.ContainsFunc(head.Views, func(v *mesh.View) bool { return len(v.Config.GetDiscoverySelectors()) > 0 })
