@@ -184,12 +184,14 @@ func (a *advisor) verifyHiding(refs []result.Ref) (*Note, error) {
 	}
 	after := a.verifier.networkAfter(changed)
 	a.addVirtualMachines(after)
+	var hosts []string
 	for _, ref := range refs {
 		if !a.staysReachable(ref, after) {
 			return nil, nil
 		}
+		hosts = append(hosts, a.servicesOf(ref)[0].Host)
 	}
-	reason, err := a.checkNote(&c.Note, changed)
+	reason, err := a.checkNote(&c.Note, changed, hosts...)
 	if err != nil || reason != "" {
 		return nil, err
 	}
