@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/gatewayapi"
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/imageref"
 )
 
 // meshFacts are the few facts of the mesh that completion needs.
@@ -140,8 +141,7 @@ func environment(k *corev1.Container) map[string]string {
 
 // pilotVersion is the version that the tag of an istiod's image tells; empty if none.
 func pilotVersion(pilot *corev1.Container) string {
-	image, _, _ := strings.Cut(pilot.Image, "@")
-	_, tag, _ := strings.Cut(image[strings.LastIndexByte(image, '/')+1:], ":")
+	tag := imageref.Tag(pilot.Image)
 	return strings.TrimSuffix(strings.TrimSuffix(tag, "-distroless"), "-debug")
 }
 

@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"maps"
-	"path"
 	"slices"
-	"strings"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
@@ -20,6 +18,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/revisions"
+	"github.com/mesh-audit/mesh-audit/internal/shared/imageref"
 )
 
 const versionVariable = "ISTIO_META_ISTIO_VERSION"
@@ -44,7 +43,7 @@ func (e *Enrollment) Move(pod, template *snapshot.Pod, from, to string) bool {
 	version := cmp.Or(e.version, e.c.mesh.versions[to])
 	hasOwnImage := pod.Annotations["sidecar.istio.io/proxyImage"] != "" || cmp.Or(written.Image, "auto") != "auto"
 	if !hasOwnImage && (from != to || hasOtherVersion(&proxy, version)) {
-		proxy.Image = withTag(proxy.Image, version)
+		proxy.Image = imageref.WithTag(proxy.Image, version) // without a tag, a proxy is assumed to have the version of its istiod
 		proxy.Env = slices.DeleteFunc(slices.Clone(proxy.Env), func(v snapshot.EnvVar) bool { return v.Name == versionVariable })
 	}
 	if slices.Contains(proxy.Args, result.Sidecar) {
@@ -177,12 +176,4 @@ func updateTunnelLabel(pod *snapshot.Pod, proxy *snapshot.ProxyContainer) {
 		pod.Labels = maps.Clone(pod.Labels)
 		delete(pod.Labels, label)
 	}
-}
-
-// withTag replaces the tag and digest of an image. A proxy whose image has no tag is assumed to have the version of its istiod.
-func withTag(image, tag string) string {
-	image, _, _ = strings.Cut(image, "@")
-	registry, name := path.Split(image)
-	name, _, _ = strings.Cut(name, ":")
-	return strings.TrimSuffix(registry+name+":"+tag, ":")
 }

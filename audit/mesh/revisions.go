@@ -7,6 +7,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/imageref"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 )
 
@@ -180,7 +181,7 @@ func istiodVersion(snap *snapshot.Snapshot, istiod *snapshot.Istiod) (v Version,
 		return v, false
 	}
 	if istiod != nil {
-		candidates := []string{imageTag(istiod.Image)}
+		candidates := []string{imageref.Tag(istiod.Image)}
 		for _, labels := range []map[string]string{istiod.PodLabels, istiod.Labels} {
 			candidates = append(candidates, labels["operator.istio.io/version"], labels["app.kubernetes.io/version"],
 				strings.TrimPrefix(labels["helm.sh/chart"], "istiod-"))
@@ -198,14 +199,6 @@ func istiodVersion(snap *snapshot.Snapshot, istiod *snapshot.Istiod) (v Version,
 	}
 	v, _ = ParseVersion(snapshot.DefaultVersion)
 	return v, true
-}
-
-// imageTag is the tag of "registry:5000/name:tag@digest"; "" if none.
-func imageTag(image string) string {
-	image, _, _ = strings.Cut(image, "@")
-	name := image[strings.LastIndex(image, "/")+1:]
-	_, tag, _ := strings.Cut(name, ":")
-	return tag
 }
 
 // argument is the value of "--name value" or "--name=value"; "" if absent.

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/imageref"
 )
 
 // ProxyContainerName is the name that injection gives the sidecar's container.
@@ -135,19 +136,9 @@ func FindProxyContainer(spec *corev1.PodSpec) (proxy *corev1.Container, native b
 	}
 	proxy, native = match(func(c *corev1.Container) bool { return c.Name == ProxyContainerName })
 	if proxy == nil {
-		proxy, native = match(func(c *corev1.Container) bool { return imageName(c.Image) == "proxyv2" })
+		proxy, native = match(func(c *corev1.Container) bool { return imageref.Name(c.Image) == "proxyv2" })
 	}
 	return proxy, native
-}
-
-// imageName is the last part of an image's path, without tag and digest.
-func imageName(image string) string {
-	image, _, _ = strings.Cut(image, "@")
-	if i := strings.LastIndexByte(image, '/'); i >= 0 {
-		image = image[i+1:]
-	}
-	image, _, _ = strings.Cut(image, ":")
-	return image
 }
 
 func (b *Builder) proxyOf(spec *corev1.PodSpec) *ProxyContainer {

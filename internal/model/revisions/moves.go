@@ -3,7 +3,6 @@ package revisions
 import (
 	"cmp"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/imageref"
 	"github.com/mesh-audit/mesh-audit/internal/shared/injection"
 )
 
@@ -123,9 +123,9 @@ func (c *comparison) moveGap(m Move, subject result.Ref) (_ result.Gap, found bo
 				Explain("The version and settings that they use now are unknown.").
 				Next("Use --on with a cluster or its snapshot.")), !c.before.isRunning
 	}
-	version := versionOf(istiod)
+	version := imageref.Tag(istiod.Image)
 	// An istiod that the change installs has a gap of its own.
-	isPredicted := c.Head.Overrides.IstioVersion != "" || !isUnsupported(version) || version == versionOf(previous)
+	isPredicted := c.Head.Overrides.IstioVersion != "" || !isUnsupported(version) || version == imageref.Tag(previous.Image)
 	if !isPredicted && c.before.Installed(m.To) {
 		return versionGap(version, subject), true
 	}
@@ -134,13 +134,6 @@ func (c *comparison) moveGap(m Move, subject result.Ref) (_ result.Gap, found bo
 		effect.Problem("workloads move from revision %s to %s, and only one of them sets %s, which is not modeled.",
 			m.From, m.To, strings.Join(differing, ", ")).
 			Next("Set the same variables in both revisions, or test the move with one namespace first.")), len(differing) > 0
-}
-
-// versionOf returns the tag of an istiod's image.
-func versionOf(istiod *snapshot.Istiod) string {
-	image, _, _ := strings.Cut(path.Base(istiod.Image), "@")
-	_, tag, _ := strings.Cut(image, ":")
-	return tag
 }
 
 // unmodeledVariables returns only names, because a snapshot omits the values of such variables.

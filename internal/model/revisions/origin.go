@@ -8,8 +8,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/shared/injection"
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
 // origin is the way in which the input shows an istiod. It decides whether manifests that omit the istiod delete it.
@@ -62,23 +60,12 @@ func Retained(base, head *snapshot.Snapshot) (istiods []*snapshot.Istiod) {
 	before, after := New(base, ""), New(head, "")
 	for i := range base.Istiods {
 		revision := mesh.RevisionOf(&base.Istiods[i])
-		if !after.Installed(revision) && staysInstalled(revision, before, after) && (before.isRunning || before.isSelected(revision)) {
+		isOnlyOmitted := !after.Installed(revision) && staysInstalled(revision, before, after)
+		if isOnlyOmitted && (before.isRunning || before.isSelected(revision)) {
 			istiods = append(istiods, &base.Istiods[i])
 		}
 	}
 	return istiods
-}
-
-// isSelected reports whether a tag or label that is written in the input selects a revision.
-func (x *Index) isSelected(revision string) bool {
-	assumed := 0
-	for i := range x.cluster.Namespaces {
-		ns := &x.cluster.Namespaces[i]
-		if ns.Annotations[snapshot.AssumedAnnotation] != "" && injection.Revision(ns.Labels) == revision && x.tags[revision] == nil {
-			assumed++
-		}
-	}
-	return len(x.selectorsOf(revision)) > assumed
 }
 
 // successorOf returns the istiod that supersedes a revision under the Sail Operator's RevisionBased strategy, or nil.
@@ -116,12 +103,12 @@ func (c Change) Warnings() (warnings []result.Warning) {
 		if successor == "" {
 			continue
 		}
-		names := slices.DeleteFunc(x.selectorsOf(revision), func(name string) bool { return x.tags[strings.TrimPrefix(name, "tag ")] != nil })
-		if len(names) > 0 {
+		labeled := slices.DeleteFunc(x.selectorsOf(revision), func(s selector) bool { return s.Kind == tagKind })
+		if len(labeled) > 0 {
 			warnings = append(warnings, result.Warning{
 				Source: x.istiods[successor].Source,
 				Text: "The " + Key + " labels must still move to revision " + successor + ", because the Sail Operator does not edit them (" +
-					textui.Examples(names, examples) + "). This check assumes that they have moved.",
+					describeSelectors(labeled) + "). This check assumes that they have moved.",
 			})
 		}
 	}

@@ -3,13 +3,12 @@
 package livecluster
 
 import (
-	"path"
 	"slices"
-	"strings"
 
 	"k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/imageref"
 )
 
 // IsSourceOf reports whether the mesh was read from an API server. Manifests may have been overlaid on it.
@@ -56,9 +55,7 @@ func ProxyVersion(s *snapshot.Snapshot) string {
 	}
 	var newest *version.Version
 	for image := range images {
-		name, _, _ := strings.Cut(image, "@")
-		_, tag, _ := strings.Cut(path.Base(name), ":")
-		v, err := version.ParseGeneric(tag)
+		v, err := version.ParseGeneric(imageref.Tag(image))
 		if err != nil || v.Major() != 1 { // a vendor's own numbering
 			continue
 		}
