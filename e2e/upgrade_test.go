@@ -257,7 +257,8 @@ func (u *upgrade) expect(step, script string, status int, texts ...string) {
 	u.Helper()
 	o := u.try(script)
 	output := o.stderr + o.stdout
-	hasStatus := o.status == status || status == blocks && (o.status == 1 || o.status == 3)
+	isBlocked := o.status == 1 || o.status == 3
+	hasStatus := o.status == status || status == blocks && isBlocked
 	if !hasStatus || slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(output, text) }) {
 		u.Errorf("%s: exit code %d, want %d and %q\n$ %s\n%s", step, o.status, status, texts, script, output)
 		return

@@ -45,7 +45,8 @@ func TestScopeWaitsOnlyOnceForPrometheus(t *testing.T) {
 			})
 			status, stdout, stderr := run(t, "scope", "--demo", "--prometheus", server, "--timeout", "1s")
 			hasReport := strings.Contains(stdout, "cannot read the traffic") && strings.Contains(stdout, "LARGEST RESOURCES")
-			if status != c.status || failed.Load() != 1 || !hasReport || strings.Contains(stdout, "UNUSED") {
+			lacksOnlyUsage := hasReport && !strings.Contains(stdout, "UNUSED")
+			if status != c.status || failed.Load() != 1 || !lacksOnlyUsage {
 				t.Errorf("exit code %d after %d failed queries:\n%s%s", status, failed.Load(), stdout, stderr)
 			}
 		})

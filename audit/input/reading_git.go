@@ -43,7 +43,11 @@ func (c *comparison) close() {
 // isBareRef reports whether a path is git's own file of a bare repository that is
 // the current directory, such as HEAD: there, the revision is meant.
 func (c *comparison) isBareRef(ctx context.Context, value string) bool {
-	return c.Files() && strings.HasSuffix(value, "HEAD") && c.open(ctx) == nil && c.repo.top == ""
+	if !c.Files() || !strings.HasSuffix(value, "HEAD") {
+		return false
+	}
+	err := c.open(ctx)
+	return err == nil && c.repo.top == ""
 }
 
 func (c *comparison) readRevision(ctx context.Context, value, what string) (*reading, error) {
@@ -111,7 +115,8 @@ func (c *comparison) readTree(ctx context.Context, r *reading) (*reading, error)
 		from.Kustomizations = append(from.Kustomizations, inside)
 	}
 	var err error
-	if from.Rendering, err = c.renderingInTree(&own.Rendering); err != nil {
+	from.Rendering, err = c.renderingInTree(&own.Rendering)
+	if err != nil {
 		return nil, err
 	}
 	for i, name := range from.Rendering.Values {
@@ -127,7 +132,8 @@ func (c *comparison) readTree(ctx context.Context, r *reading) (*reading, error)
 	from.Rendering.Downloads, from.Rendering.CacheDir = c.Rendering.Downloads, c.Rendering.CacheDir
 	c.shareHosts(&from.Rendering, isBase)
 	from.Cache = c.cache
-	if r.files, err = from.load(ctx); err != nil {
+	r.files, err = from.load(ctx)
+	if err != nil {
 		return nil, c.fromCurrentDirectory(err)
 	}
 	if base := c.baseRead; base != nil && base.files != nil {

@@ -18,7 +18,8 @@ const (
 // costs reports that so many bytes of a group's connections are worth a finding.
 // The minimum size applies to total, which includes the related costs.
 func (p *Pass) costs(g *result.Group, bytes, total int64) bool {
-	return bytes > 0 && bytes*leastShare >= g.Bytes.Total && (p.smallCosts || total >= leastCost)
+	isLargeShare := bytes > 0 && bytes*leastShare >= g.Bytes.Total
+	return isLargeShare && (p.smallCosts || total >= leastCost)
 }
 
 // cost is what something takes of the connections of some groups.

@@ -66,8 +66,9 @@ func (h *handshakeChecks) failure(s *result.Scope, at *mesh.Proxy, client handsh
 		c = &handshakeCheck{}
 		h.checks[key] = c
 	}
+	isInconclusive := c.failures == 0 && c.misses == mostJudged
 	switch {
-	case c.succeeds || c.failures == 0 && c.misses == mostJudged || h.isBlocked(c, at):
+	case c.succeeds || isInconclusive || h.isBlocked(c, at):
 		return nil
 	case c.failures == 0:
 		if !h.pass.mayTrace() {

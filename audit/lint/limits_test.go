@@ -76,7 +76,8 @@ func TestEachHandshakeIsTracedOnce(t *testing.T) {
 	if want := hosts + 2; p.spent.traces != want { // web has two modes
 		t.Errorf("%d traces, want %d", p.spent.traces, want)
 	}
-	if p = checkFindings(t, plaintextToTLSPort, text); p.spent != (ruleWork{}) {
+	p = checkFindings(t, plaintextToTLSPort, text)
+	if p.spent != (ruleWork{}) {
 		t.Errorf("working hosts cost %+v", p.spent)
 	}
 }

@@ -85,7 +85,8 @@ func (p *Pass) findTLSPorts() []*tlsPort {
 // automatic mutual TLS is not meant. known: they have the cluster.
 func (p *Pass) opens(s *result.Scope, name string) (tls, known bool) {
 	at := p.Proxy(p.groups[s.ID][0])
-	if name = cmp.Or(waypointCluster(s, name), name); named(s.Resources.CDS, name) == nil {
+	name = cmp.Or(waypointCluster(s, name), name)
+	if named(s.Resources.CDS, name) == nil {
 		return false, false
 	}
 	return p.Causes.OpensTLS(at, name)

@@ -43,7 +43,8 @@ func (x *injector) templateOf(pod *snapshot.Pod) *snapshot.Pod {
 // hasWrittenProxy reports whether a pod's proxy is in its manifest, as it is after istioctl kube-inject and in istioctl's gateways.
 func (x *injector) hasWrittenProxy(pod *snapshot.Pod) bool {
 	template := x.templateOf(pod)
-	return template != nil && runsProxy(template, result.Sidecar) || revisions.OptsOut(pod) && x.GatewayOf(pod) == nil
+	hasWrittenSidecar := template != nil && runsProxy(template, result.Sidecar)
+	return hasWrittenSidecar || revisions.OptsOut(pod) && x.GatewayOf(pod) == nil
 }
 
 // reinjected returns a pod with the proxy that a revision gives its replacement. It changes nothing if that revision is not installed.

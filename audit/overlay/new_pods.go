@@ -19,7 +19,8 @@ func (l *laying) resettle(rows *snapshot.Snapshot) {
 	for i := range rows.Pods {
 		p := &rows.Pods[i]
 		k, ok := l.workloadOf(p)
-		if !p.Assumed || l.given[p.Key()] || !ok || len(l.left[k]) == 0 {
+		isPredicted := p.Assumed && !l.given[p.Key()]
+		if !isPredicted || !ok || len(l.left[k]) == 0 {
 			continue
 		}
 		old := l.left[k][min(next[k]+l.stay[k], len(l.left[k])-1)]

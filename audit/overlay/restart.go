@@ -68,8 +68,10 @@ func (r *restart) replacementOf(pod snapshot.Pod, old *snapshot.Pod) snapshot.Po
 	previous, target := r.before.Target(&pod), r.after.Target(&pod)
 	current := cmp.Or(r.before.Current(&pod), previous)
 	isUntouched := old != nil && sameProxy(old.Proxy, pod.Proxy) // otherwise, the head created it
+	gainsSidecar := pod.Proxy == nil && previous == "" && target != ""
+	losesSidecar := runsProxy(&pod, result.Sidecar) && previous != "" && target == ""
 	switch {
-	case pod.Proxy == nil && previous == "" && target != "", runsProxy(&pod, result.Sidecar) && previous != "" && target == "":
+	case gainsSidecar, losesSidecar:
 		return r.withToggledSidecar(pod)
 	case pod.Proxy == nil, runsProxy(&pod, result.Ztunnel):
 		return pod

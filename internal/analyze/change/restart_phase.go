@@ -95,7 +95,8 @@ func (a *Analysis) addOtherPhase(ctx context.Context, head Side, r *restarts) er
 func (a *Analysis) mergePhases(earlier []*finding, isCompared func(*reach.Destination) bool) {
 	before, after := runningClients(earlier), runningClients(a.findings)
 	for _, f := range a.findings {
-		if f.hasRunningClient() && !before[f.identity()] && (isCompared == nil || isCompared(f.searched)) {
+		isOnlyAfter := f.hasRunningClient() && !before[f.identity()]
+		if isOnlyAfter && (isCompared == nil || isCompared(f.searched)) {
 			f.After.Text += afterRestart
 		}
 	}

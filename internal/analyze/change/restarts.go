@@ -149,7 +149,8 @@ func (r *restarts) summary(selected selection) (list []result.Restart) {
 	pods := map[result.RestartEffect]int{}
 	for i := range r.waiting {
 		p := &r.waiting[i]
-		if !p.isManaged && !p.restarted.Placeholder() && (selected == nil || selected.hasProxy(p.before) || selected.hasProxy(p.after)) {
+		isSelected := selected == nil || selected.hasProxy(p.before) || selected.hasProxy(p.after)
+		if isSelected && !p.isManaged && !p.restarted.Placeholder() {
 			for _, effect := range p.effects {
 				pods[effect]++
 			}

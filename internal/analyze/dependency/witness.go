@@ -158,15 +158,16 @@ func (r Request) IsDirect() bool {
 		own, next := proxiesOn(path)
 		svc, last := path.BackendService(), path.Last().Flow
 		isPlain := last.Endpoint != nil && last.Endpoint.TLS == nil && !last.Endpoint.ProxyProtocol
-		hasOneProxy := own != nil && next == nil
-		if !hasOneProxy || !isPlain || svc == nil || last.At.InMesh() {
+		hasOneProxy := own != nil && next == nil && !last.At.InMesh()
+		if !hasOneProxy || !isPlain || svc == nil {
 			return false
 		}
 		isNamedHost := svc.Host == cmp.Or(r.Destination.Pattern, ServiceHost(r.Host)) && path.Backend().Port == r.Request.Port
 		hasOwnEndpoints := svc.Entry != nil && (len(svc.Entry.Spec.GetEndpoints()) > 0 || svc.Entry.Spec.GetWorkloadSelector() != nil)
 		// Headless Services with the same addresses share listeners. Whichever one owns a listener, it forwards to the dialed address.
 		keepsAddress := svc.Kubernetes && svc.Headless() && last.Destination == own.Flow.Destination
-		if !isNamedHost && !keepsAddress || hasOwnEndpoints || path.Backend().Subset != "" {
+		selectsEndpoints := hasOwnEndpoints || path.Backend().Subset != ""
+		if !isNamedHost && !keepsAddress || selectsEndpoints {
 			return false
 		}
 	}

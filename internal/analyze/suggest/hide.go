@@ -234,5 +234,6 @@ func (a *advisor) stillArrives(r dependency.Request, after *dataplane.Network) b
 	}
 	failsMore := reach.CompareShares(r.After.Failed(), r.Before.Failed()) > 0
 	isLessCertain := reach.CompareShares(r.After.Shares[dataplane.Unknown], r.Before.Shares[dataplane.Unknown]) > 0
-	return r.IsDirect() && passesThroughOnly(is) && !failsMore && !isLessCertain
+	isWorse := failsMore || isLessCertain
+	return !isWorse && r.IsDirect() && passesThroughOnly(is)
 }

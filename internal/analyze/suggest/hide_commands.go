@@ -87,7 +87,8 @@ func revertsAnnotation(service *snapshot.Meta) bool {
 func (a *advisor) isInCluster(service *snapshot.Meta) bool {
 	isWritten := slices.ContainsFunc(a.Manifests, func(object runtime.Object) bool {
 		s, ok := object.(*corev1.Service)
-		return ok && s.Namespace == service.Namespace && s.Name == service.Name && s.UID == ""
+		isSame := ok && s.Namespace == service.Namespace && s.Name == service.Name
+		return isSame && s.UID == ""
 	})
 	if !isWritten {
 		return a.snap.Running()

@@ -37,7 +37,8 @@ func (a *advisor) mayStallOnDetection(svc *mesh.Service) bool {
 	return slices.ContainsFunc(svc.Ports, func(port mesh.Port) bool {
 		detectsProtocol := func(other *mesh.Service) bool {
 			same := other.Port(port.Number)
-			return other.Host != svc.Host && same != nil && (same.Protocol.IsHTTP() || same.Protocol.IsAuto())
+			mayBeHTTP := same != nil && (same.Protocol.IsHTTP() || same.Protocol.IsAuto())
+			return mayBeHTTP && other.Host != svc.Host
 		}
 		return dataplane.ServerFirstProtocol(svc, &port) != "" &&
 			slices.ContainsFunc(a.views, func(view *mesh.View) bool { return slices.ContainsFunc(view.Services, detectsProtocol) })

@@ -71,9 +71,12 @@ func (x *Index) settingsOf(revision string) []any {
 
 func (x *Index) meshConfigs(revision string) (configs []*snapshot.ConfigMap) {
 	istiod := x.istiods[revision]
+	if istiod == nil {
+		return nil
+	}
 	for i := range x.primary.ConfigMaps {
 		m := &x.primary.ConfigMaps[i]
-		if istiod != nil && m.Namespace == istiod.Namespace && (m.Name == MeshConfigMap(revision) || m.Name == istiod.SharedMeshConfig()) {
+		if m.Namespace == istiod.Namespace && (m.Name == MeshConfigMap(revision) || m.Name == istiod.SharedMeshConfig()) {
 			configs = append(configs, m)
 		}
 	}
