@@ -12,9 +12,8 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
-
-const toRender = "the file is an unrendered template: render it first, with --render COMMAND"
 
 // Templates returns the skipped documents that would define resources if they were rendered.
 func (r *Result) Templates() (out []result.Diagnostic) {
@@ -22,12 +21,13 @@ func (r *Result) Templates() (out []result.Diagnostic) {
 		if p.Why != Template {
 			continue
 		}
-		text := cmp.Or(p.advice, toRender)
+		message := effect.Message{GapMessage: cmp.Or(p.message, renderAdvice("").GapMessage)}
 		if p.document == "" && p.Object.IsZero() { // the templates directory of a chart
-			text = "the chart's templates were not rendered: supply the values or dependencies that the chart needs"
+			message = effect.Problem("the chart's templates were not rendered").Next("Supply the values or dependencies that the chart needs.")
 		}
 		out = append(out, result.Diagnostic{
-			Source: p.Source, Object: p.Object, Text: text, Document: source.Significant(p.document), Template: true, Problem: p.problem,
+			Source: p.Source, Object: p.Object, Document: source.Significant(p.document), Template: true,
+			Text: message.String(), Problem: message.Problem, NextStep: message.NextStep,
 		})
 	}
 	return out
@@ -53,10 +53,11 @@ func (out *parsed) settle(d document, found bool) {
 			out.diagnostics, out.passed = nil, append(out.passed, skipped)
 		case manifest && strings.Contains(text, encryptedValue):
 			skipped.Why, skipped.document = Template, text
-			skipped.advice = "the file is encrypted with SOPS: decrypt it, and pass the output with -f"
+			skipped.message = effect.Problem("the file is encrypted with SOPS").Next("Decrypt it, and pass the output with -f.").GapMessage
 			out.diagnostics, out.passed = nil, append(out.passed, skipped)
 		case found && template:
-			skipped.Why, skipped.document, skipped.advice = Template, text, renderAdvice(text)
+			skipped.Why, skipped.document = Template, text
+			skipped.message = renderAdvice(text).GapMessage
 			out.diagnostics, out.passed = nil, append(out.passed, skipped)
 		case template:
 			out.diagnostics = nil

@@ -6,6 +6,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // Passed is a file, directory or document that was found in a directory and skipped.
@@ -14,9 +15,8 @@ type Passed struct {
 	Why    Reason
 	Object result.Ref // of a template, as far as it could be read
 
-	document string // the text of a template
-	advice   string // how to render it
-	problem  string // see result.Diagnostic.Problem
+	document string            // the text of a template
+	message  result.GapMessage // why it cannot be read, and how to render it
 }
 
 // Reason identifies why something was skipped.
@@ -42,15 +42,15 @@ var skipReasons = map[render.SkipReason]Reason{
 func (out *parsed) skipInvalidGuess() {
 	out.diagnostics = slices.DeleteFunc(out.diagnostics, func(d result.Diagnostic) bool {
 		if !d.Kept {
-			problem := "the resource is invalid with default or placeholder values (" + d.Text + ")"
+			const supplyValues = "Supply the real values with --values or --var."
+			message := effect.Problem("the resource is invalid with default or placeholder values (%s)", d.Text).Next(supplyValues)
 			out.passed = append(out.passed, Passed{
-				Source: d.Source, Why: Template, Object: d.Object, document: d.Document,
-				problem: problem, advice: problem + ". Supply the real values with --values or --var",
+				Source: d.Source, Why: Template, Object: d.Object, document: d.Document, message: message.GapMessage,
 			})
 			out.gaps = append(out.gaps, result.Gap{
 				Kind: result.Unmodelled, Object: d.Object, All: true,
 				Text: "the resource was not analyzed, because it is invalid when rendered with default or placeholder values (" +
-					d.Text + "). Supply the real values with --values or --var.",
+					d.Text + "). " + supplyValues,
 			})
 		}
 		return !d.Kept

@@ -25,12 +25,12 @@ var (
 )
 
 // renderAdvice explains how to make a YAML file with placeholders readable.
-func renderAdvice(document string) string {
+func renderAdvice(document string) effect.Message {
 	if m := shellVariable.FindStringSubmatch(document); m != nil && !strings.Contains(document, "{{") {
-		return "the file is an unrendered template: it contains " + m[0] + ". Set the variable with --var " + m[1] +
-			"=VALUE, or use --render COMMAND"
+		return effect.Problem("the file is an unrendered template: it contains %s", m[0]).
+			Next("Set the variable with --var %s=VALUE, or use --render COMMAND.", m[1])
 	}
-	return toRender
+	return effect.Problem("the file is an unrendered template").Next("Render the template with --render COMMAND.")
 }
 
 // namePattern matches the example and the regular expression that Kubernetes appends to an error about a name.
@@ -75,7 +75,7 @@ func (r *Result) addTemplateFile(file render.File, isUndeployed func() bool) {
 		}
 		switch {
 		case !slices.ContainsFunc(r.Objects, isOutput):
-			r.Passed = append(r.Passed, Passed{Source: doc.Source, Why: Template, Object: object, document: text, advice: toRender})
+			r.Passed = append(r.Passed, Passed{Source: doc.Source, Why: Template, Object: object, document: text})
 			if isUndeployed() { // without a reason, the part only shows that a change that adds the output has kept the template
 				r.Rendering.Unanalyzed = append(r.Rendering.Unanalyzed, part)
 			}

@@ -66,13 +66,14 @@ func documents(diagnostics []result.Diagnostic) (reasons []result.DiffReason) {
 		r.Object.Source = x.Source
 		if x.Template {
 			r.Code = TemplateDocumentCode
+			r.Message = result.GapMessage{Problem: x.Problem, NextStep: x.NextStep}
 		}
 		reasons = append(reasons, r)
 	}
 	return reasons
 }
 
-// IsDocument reports whether a code is that of a skipped document. The text of such a reason is an error without advice.
+// IsDocument reports whether a code is that of a skipped document.
 func IsDocument(code result.GapCode) bool {
 	return code == InvalidDocumentCode || code == TemplateDocumentCode
 }
