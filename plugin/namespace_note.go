@@ -11,7 +11,7 @@ import (
 // selectsWithNamespace reports whether -n selects the proxies that the user asks about.
 func (f *inputFlags) selectsWithNamespace() bool {
 	hasSubject := f.flags.NArg() > 0 || f.flags.Changed("host")
-	return hasSubject && slices.Contains([]string{"scope", "explain", "verify"}, f.cmd.Name())
+	return f.cmd.Name() == "scope" || hasSubject && slices.Contains([]string{"explain", "verify"}, f.cmd.Name())
 }
 
 // noteMovedManifests reports that -n, which selects a proxy, also moves manifests to it. That can hide a wrong exportTo.

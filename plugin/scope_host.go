@@ -73,7 +73,7 @@ func (o *scopeOptions) reportNamedHosts(g *global, in *input.Mesh, notFound erro
 	in.Snapshot = in.WithAssumedServers()
 	// -n has located the resource, whose receivers can be in any namespace.
 	selected := audit.Selection{Labels: o.selection.Labels}
-	question := hostQuestion{hosts: hosts, selected: selected, output: o.output, seen: o.seen, table: o.tableOptions(g, in.Snapshot)}
+	question := o.hostQuestion(g, in, hosts, selected)
 	if hosts[0] == o.selection.asked {
 		question.notFound = notFound
 	}
@@ -96,6 +96,23 @@ type hostQuestion struct {
 	table    report.ScopeOptions
 	notFound error // replaces the error for an unknown host; can be nil
 	misuse   error // replaces the report of a known host; can be nil
+	// adviseOnTraffic edits the options of the text report if suggest would reject the traffic data. It can be nil.
+	adviseOnTraffic func(*audit.Computation, *report.ScopeOptions)
+}
+
+func (o *scopeOptions) hostQuestion(g *global, in *input.Mesh, hosts []string, selected audit.Selection) hostQuestion {
+	q := hostQuestion{hosts: hosts, selected: selected, output: o.output, seen: o.seen, table: o.tableOptions(g, in.Snapshot)}
+	q.adviseOnTraffic = func(computed *audit.Computation, table *report.ScopeOptions) {
+		if o.seen == nil || len(computed.Mesh().Views) == 0 {
+			return
+		}
+		o.reviewTraffic(g.command.Context(), computed, in)
+		if o.hasUnfitTraffic {
+			table.UnfitTraffic = true
+			table.InputFlags = o.nextArguments()
+		}
+	}
+	return q
 }
 
 func (q hostQuestion) answer(g *global, in *input.Mesh) error {
@@ -140,6 +157,9 @@ func (q hostQuestion) answer(g *global, in *input.Mesh) error {
 		result.RenameCluster("", computed.Mesh().LocalName(), reports[0])
 		err = write(g.streams.Out, reports[0])
 	} else {
+		if q.adviseOnTraffic != nil {
+			q.adviseOnTraffic(computed, &q.table)
+		}
 		err = report.ScopeOfHosts(g.streams.Out, a, reports, q.table)
 	}
 	if err != nil {

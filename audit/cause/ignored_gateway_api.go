@@ -15,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/model/discovery"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
 )
 
 // ignoredGatewayAPI returns the Gateway API resources that were written for a proxy's requests to some hosts,
@@ -115,10 +116,8 @@ func needsGrant(from *snapshot.Routing, namespace string, grant *gw.ReferenceGra
 
 // referencedNamespaces returns the namespace of each backend and certificate of a resource, or nil for its own namespace.
 func referencedNamespaces(spec any) (out []*gw.Namespace) {
-	addBackends := func(backends ...gw.BackendRef) {
-		for _, b := range backends {
-			out = append(out, b.Namespace)
-		}
+	for _, backend := range routespec.BackendRefs(spec) {
+		out = append(out, backend.Namespace)
 	}
 	addCertificates := func(tls *gw.ListenerTLSConfig) {
 		for _, ref := range ptr.Deref(tls, gw.ListenerTLSConfig{}).CertificateRefs {
@@ -126,26 +125,6 @@ func referencedNamespaces(spec any) (out []*gw.Namespace) {
 		}
 	}
 	switch spec := spec.(type) {
-	case *gw.HTTPRouteSpec:
-		for _, rule := range spec.Rules {
-			for _, b := range rule.BackendRefs {
-				addBackends(b.BackendRef)
-			}
-		}
-	case *gw.GRPCRouteSpec:
-		for _, rule := range spec.Rules {
-			for _, b := range rule.BackendRefs {
-				addBackends(b.BackendRef)
-			}
-		}
-	case *gw.TLSRouteSpec:
-		for _, rule := range spec.Rules {
-			addBackends(rule.BackendRefs...)
-		}
-	case *gw.TCPRouteSpec:
-		for _, rule := range spec.Rules {
-			addBackends(rule.BackendRefs...)
-		}
 	case *gw.GatewaySpec:
 		for _, l := range spec.Listeners {
 			addCertificates(l.TLS)
