@@ -61,6 +61,17 @@ func (v *diffView) unstatedReasons(matches func(result.DiffReason) bool) (entrie
 	return entries
 }
 
+// isRestatement reports whether a limitation only says that an input was not analyzed, and a reason or warning already says so.
+func (v *diffView) isRestatement(g result.Gap) bool {
+	concernsSomeProxies := !g.All && len(g.Proxies) > 0
+	if v.stated == nil || g.Kind != result.Unmodelled || concernsSomeProxies {
+		return false
+	}
+	name := resourceName(g.Object)
+	isReason := func(r result.DiffReason) bool { return hasMessage(r) && resourceName(r.Object) == name }
+	return effect.IsFailedDownload(g) || name != "" && slices.ContainsFunc(v.reasons, isReason)
+}
+
 // withoutRepeatedProblems merges the entries of a list that differ only in their location.
 func withoutRepeatedProblems(entries []result.Gap) (merged []result.Gap) {
 	for _, alike := range groupBy(entries, func(g result.Gap) [2]string { return [2]string{g.Side, g.Text} }) {
@@ -80,7 +91,7 @@ func otherLocationsText(gaps []result.Gap) string {
 	if len(locations) == 0 {
 		return ""
 	}
-	return "The same problem is in " + listText(locations, diffLines) + "."
+	return "The same problem is in " + listText(locations, namedClients) + "."
 }
 
 // headlineMessage returns the reason that the headline and the cause are about, and whether the headline has its complete problem.

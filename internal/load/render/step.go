@@ -177,8 +177,7 @@ func (s *step) fail(err error, dirs ...source.Path) {
 	}
 	s.omit(failed, result.Unread, err.Error())
 	if isBuild && build.isDownload {
-		s.describeOmission(effect.Problem("cannot build the kustomization %s, because a download failed.", build.dir).
-			Explain("Error: %v.", build.cause))
+		s.describeOmission(build.downloadMessage())
 	}
 }
 
@@ -190,7 +189,16 @@ type buildError struct {
 	isDownload       bool // the cause is the failed download of a remote resource
 }
 
+func (e *buildError) downloadMessage() effect.Message {
+	return effect.Problem("cannot build the kustomization %s, because a download failed.", e.dir).Explain("Error: %v.", e.cause).
+		Next("Check the remote resource's address and your access to it, or replace it with a local copy.")
+}
+
 func (e *buildError) Error() string {
+	if e.isDownload { // the cause can be the whole output of Git, so it comes last
+		m := e.downloadMessage()
+		return m.Explain("").String() + "\n" + m.Explanation
+	}
 	return fmt.Sprintf("cannot build the kustomization %s: %v", e.dir, e.cause)
 }
 
