@@ -2,7 +2,6 @@ package render
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
@@ -17,6 +16,7 @@ type inclusion struct {
 	method        inclusionMethod
 	path          source.Path
 	kustomization source.Path // only for listInKustomization
+	hasSiblings   bool        // other overlays use the same base
 }
 
 type inclusionMethod int
@@ -32,17 +32,13 @@ const (
 
 // inclusionsOf returns the edits for a file that no environment reads.
 func (c *Change) inclusionsOf(file source.Path, isManifest bool) []inclusion {
-	parents := append(withParents(file.Root(), file.Dir()), file.Root())
-	for _, dir := range slices.Backward(parents) { // a subchart is rendered with its parent
-		isValuesFile := dir == file.Dir() && !isManifest
-		if helm.IsChart(dir) && (isValuesFile || loadedFromChart.MatchString(file.From(dir))) {
-			return []inclusion{{method: addChart, path: dir}}
-		}
+	if chart := chartOf(file, isManifest); !chart.IsZero() {
+		return []inclusion{{method: addChart, path: chart}}
 	}
 	if !IsManifestName(file.Base()) {
 		return []inclusion{{method: renderTemplate, path: file}}
 	}
-	if found := c.kustomizeInclusions(file, parents); len(found) > 0 {
+	if found := c.kustomizeInclusions(file); len(found) > 0 {
 		return found
 	}
 	if !isManifest {
@@ -51,35 +47,64 @@ func (c *Change) inclusionsOf(file source.Path, isManifest bool) []inclusion {
 	return c.manifestInclusions(file)
 }
 
+// directoriesOf starts with the directory of a file, and ends with the repository's root.
+func directoriesOf(file source.Path) []source.Path {
+	return append(withParents(file.Root(), file.Dir()), file.Root())
+}
+
+// chartOf returns the chart of a template or values file, or the zero value.
+func chartOf(file source.Path, isManifest bool) source.Path {
+	for _, dir := range slices.Backward(directoriesOf(file)) { // a subchart is rendered with its parent
+		isValuesFile := dir == file.Dir() && !isManifest
+		if helm.IsChart(dir) && (isValuesFile || loadedFromChart.MatchString(file.From(dir))) {
+			return dir
+		}
+	}
+	return source.Path{}
+}
+
+// includesOf parses each kustomization once, because a change can add hundreds of files that need them all.
+func (c *Change) includesOf(dir source.Path) []source.Path {
+	included, isKnown := c.includes[dir]
+	if !isKnown {
+		if c.includes == nil {
+			c.includes = map[source.Path][]source.Path{}
+		}
+		included, _ = kustomize.Includes(dir) // an invalid kustomization includes nothing
+		c.includes[dir] = included
+	}
+	return included
+}
+
 // kustomizeInclusions follows the kustomizations that use a file up to those that nothing uses.
-func (c *Change) kustomizeInclusions(file source.Path, parents []source.Path) (found []inclusion) {
+func (c *Change) kustomizeInclusions(file source.Path) (found []inclusion) {
 	top := file
-	for _, dir := range parents {
+	for _, dir := range directoriesOf(file) {
 		kustomization := kustomize.File(dir)
 		switch {
 		case kustomization.IsZero():
-		case kustomizationUses(dir, top):
+		case c.kustomizationUses(dir, top):
 			top = dir
 		case c.Head.analyzes(kustomization):
-			return append(found, inclusion{listInKustomization, cmp.Or(c.overlaysOf(top)...), kustomization})
+			return append(found, inclusion{method: listInKustomization, path: cmp.Or(c.overlaysOf(top)...), kustomization: kustomization})
 		case dir == file.Dir():
-			found = append(found, inclusion{listInKustomization, file, kustomization})
+			found = append(found, inclusion{method: listInKustomization, path: file, kustomization: kustomization})
 			top = dir
 		}
 	}
 	if top == file {
 		return nil
 	}
-	for _, dir := range c.overlaysOf(top) {
-		found = append(found, inclusion{method: addKustomization, path: dir})
+	overlays := c.overlaysOf(top)
+	for _, dir := range overlays {
+		found = append(found, inclusion{method: addKustomization, path: dir, hasSiblings: len(overlays) > 1})
 	}
 	return found
 }
 
 // kustomizationUses also recognizes a file that is a patch or the input of a generator.
-func kustomizationUses(dir, target source.Path) bool {
-	included, _ := kustomize.Includes(dir)
-	if slices.Contains(included, target) {
+func (c *Change) kustomizationUses(dir, target source.Path) bool {
+	if slices.Contains(c.includesOf(dir), target) {
 		return true
 	}
 	text, _ := kustomize.File(dir).Read() // an unreadable file lists nothing
@@ -106,8 +131,7 @@ func (c *Change) overlaysOf(base source.Path) (overlays []source.Path) {
 		if !kustomize.IsFileName(file.Base()) || isSamplePath(file) {
 			continue
 		}
-		included, _ := kustomize.Includes(file.Dir())
-		for _, dir := range included {
+		for _, dir := range c.includesOf(file.Dir()) {
 			users[dir] = append(users[dir], file.Dir())
 		}
 	}
@@ -165,45 +189,4 @@ func hasPlainMeshDocument(file source.Path) bool {
 	}
 	text, err := file.Read()
 	return err == nil && slices.ContainsFunc(source.Split(file.Base(), text), isMeshDocument)
-}
-
-// describeInclusions returns one clause for each setting or kustomization to edit. It omits no path.
-// The paths of a setting are relative to settingsDir, which is a path from the repository's root.
-func describeInclusions(inclusions []inclusion, settingsDir string) (clauses []string) {
-	type place struct {
-		method        inclusionMethod
-		kustomization string
-	}
-	paths := map[place][]string{}
-	for _, in := range inclusions {
-		key, name := place{method: in.method}, in.path.From(in.path.Root().Join(settingsDir))
-		if in.method == listInKustomization {
-			key.kustomization = in.kustomization.String()
-			name = in.path.From(in.kustomization.Dir())
-		}
-		paths[key] = append(paths[key], name)
-	}
-	byMethod := func(a, b place) int {
-		return cmp.Or(cmp.Compare(a.method, b.method), cmp.Compare(a.kustomization, b.kustomization))
-	}
-	for _, key := range slices.SortedFunc(maps.Keys(paths), byMethod) {
-		names := strings.Join(slices.Compact(slices.Sorted(slices.Values(paths[key]))), ", ")
-		switch key.method {
-		case listInKustomization:
-			clauses = append(clauses, "list "+names+" in "+key.kustomization)
-		case addKustomization:
-			clauses = append(clauses, "add "+names+` to "kustomize"`)
-		case addChart:
-			clauses = append(clauses, "add "+names+` to "releases", as a chart with its name, namespace and values`)
-		case addManifests:
-			clauses = append(clauses, "add "+names+` to "filename"`)
-		case renderTemplate:
-			clauses = append(clauses, "render "+names+" with --render COMMAND")
-		}
-	}
-	return clauses
-}
-
-func (in inclusion) editsSettings() bool {
-	return in.method != listInKustomization && in.method != renderTemplate
 }

@@ -20,7 +20,10 @@ type UnusedFile struct {
 	// Gap has the reason and the next step, from NotRendered on.
 	Gap result.Gap
 
-	outside *outsideEdit // only for Unassigned; see OutsideChanges
+	// The following fields are only for Unassigned; see OutsideChanges.
+	outside     *outsideEdit // nil without Istio or Gateway API resources
+	addsBackend bool         // the file is new, and has a Service or a workload
+	inclusions  []inclusion  // empty if the file gains none of these resources
 }
 
 // Relevance decides how an unused file is reported, unless another environment analyzes it.

@@ -1,0 +1,149 @@
+package render
+
+import (
+	"cmp"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+)
+
+// OutsideAdvice has the facts about a check that the next step for a file outside the environments depends on.
+type OutsideAdvice struct {
+	// SettingsFile is a path from the repository's root.
+	SettingsFile string
+	Environments []string
+	// HasGenerator reports that the command of --render replaces the paths of the environments.
+	HasGenerator bool
+	// Unused has the unused files of all environments, one of which might already read a file's kustomization.
+	Unused []UnusedFile
+}
+
+// nextStep returns one step for all files that gain a resource, because a report prints only the first.
+// The step includes the new Services and workloads among the unassigned files. Without them, a correct route would fail.
+func (a *OutsideAdvice) nextStep(gaining, unassigned []UnusedFile) string {
+	files := slices.Concat(gaining, withBackends(unassigned))
+	premise, subject := "If it is deployed, ", "it"
+	if slices.ContainsFunc(files, func(file UnusedFile) bool { return file.Name != files[0].Name }) {
+		premise, subject = "If the files are deployed, ", "them"
+	}
+	return premise + a.inclusionStep(files, subject) +
+		" Otherwise, add " + subject + ` to "exclude", on the target branch first if the check uses --settings-from base.`
+}
+
+// BackendStep says how to check the new Services among some unassigned files. It returns "" if there are none.
+func (a *OutsideAdvice) BackendStep(unassigned []UnusedFile) string {
+	if len(withBackends(unassigned)) == 0 {
+		return ""
+	}
+	return "If a new file outside the environments defines the missing Service, " + a.inclusionStep(unassigned, "it")
+}
+
+func withBackends(files []UnusedFile) []UnusedFile {
+	return slices.DeleteFunc(slices.Clone(files), func(file UnusedFile) bool { return !file.addsBackend })
+}
+
+// inclusionStep completes a sentence. The subject is a pronoun for the files.
+func (a *OutsideAdvice) inclusionStep(files []UnusedFile, subject string) string {
+	if a.HasGenerator {
+		return "make the command of --render print " + subject + ", or add " + subject + " with -f."
+	}
+	var inclusions []inclusion
+	for _, file := range files {
+		inclusions = append(inclusions, a.simplestInclusions(file)...)
+	}
+	step := strings.Join(a.describe(inclusions), ", and ") + "."
+	switch {
+	case !slices.ContainsFunc(inclusions, inclusion.editsSettings):
+	case len(a.Environments) > 1:
+		step = "edit the environments in " + a.SettingsFile + ": " + step
+	default:
+		step = "edit the environment in " + a.SettingsFile + ": " + step
+	}
+	if slices.ContainsFunc(files, lacksNamespace) {
+		step += ` For the manifests without a namespace, also set "namespace".`
+	}
+	return step
+}
+
+// lacksNamespace reports a plain manifest whose route or policy would be checked in the environment's default namespace.
+func lacksNamespace(file UnusedFile) bool {
+	isPlain := slices.ContainsFunc(file.inclusions, func(in inclusion) bool { return in.method == addManifests })
+	return isPlain && file.outside != nil && slices.ContainsFunc(file.outside.after, func(r outsideResource) bool {
+		return r.id.Namespace == "" && r.id.Kind != "GatewayClass"
+	})
+}
+
+// simplestInclusions prefers the environment that needs no new setting.
+func (a *OutsideAdvice) simplestInclusions(file UnusedFile) []inclusion {
+	for _, other := range a.Unused {
+		if other.Name == file.Name && len(other.inclusions) > 0 && !slices.ContainsFunc(other.inclusions, inclusion.editsSettings) {
+			return other.inclusions
+		}
+	}
+	return file.inclusions
+}
+
+func (in inclusion) editsSettings() bool {
+	return in.method != listInKustomization && in.method != renderTemplate
+}
+
+// environmentOf returns a phrase for the environment that a path is named after, or "".
+// In one environment, the variants of an application would replace each other's resources and hide their faults.
+func (a *OutsideAdvice) environmentOf(in inclusion) string {
+	elements := strings.Split(in.path.From(a.settingsDirectory(in.path)), "/")
+	for _, element := range slices.Backward(elements) {
+		isConfigured := slices.Contains(a.Environments, element)
+		isOverlay := in.path.Dir().Base() == "overlays" || isConventional(element)
+		isVariant := in.hasSiblings && isOverlay && element == in.path.Base()
+		switch {
+		case isConfigured && len(a.Environments) == 1:
+			return ""
+		case isConfigured:
+			return " in environment " + element
+		case isVariant, slices.Contains(commonEnvironments, element):
+			return " in an environment for " + element
+		}
+	}
+	return ""
+}
+
+func (a *OutsideAdvice) settingsDirectory(inTree source.Path) source.Path {
+	return inTree.Root().Join(path.Dir(a.SettingsFile))
+}
+
+// describe returns one clause for each setting or kustomization to edit. It omits no path.
+func (a *OutsideAdvice) describe(inclusions []inclusion) (clauses []string) {
+	type edit struct {
+		method inclusionMethod
+		place  string // a phrase for the kustomization or environment
+	}
+	paths := map[edit][]string{}
+	for _, in := range inclusions {
+		key, name := edit{in.method, a.environmentOf(in)}, in.path.From(a.settingsDirectory(in.path))
+		if in.method == listInKustomization {
+			key.place = " in " + in.kustomization.String()
+			name = in.path.From(in.kustomization.Dir())
+		}
+		paths[key] = append(paths[key], name)
+	}
+	byMethod := func(a, b edit) int { return cmp.Or(cmp.Compare(a.method, b.method), cmp.Compare(a.place, b.place)) }
+	for _, key := range slices.SortedFunc(maps.Keys(paths), byMethod) {
+		names := strings.Join(slices.Compact(slices.Sorted(slices.Values(paths[key]))), ", ")
+		switch key.method {
+		case listInKustomization:
+			clauses = append(clauses, "list "+names+key.place)
+		case addKustomization:
+			clauses = append(clauses, "add "+names+` to "kustomize"`+key.place)
+		case addChart:
+			clauses = append(clauses, "add "+names+` to "releases"`+key.place+", as a chart with its name, namespace and values")
+		case addManifests:
+			clauses = append(clauses, "add "+names+` to "filename"`+key.place)
+		case renderTemplate:
+			clauses = append(clauses, "render "+names+" with --render COMMAND")
+		}
+	}
+	return clauses
+}
