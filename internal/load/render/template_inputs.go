@@ -49,7 +49,7 @@ func (t *templateInputs) addTemplate(text []byte) bool {
 	known := len(t.variables)
 	for _, doc := range source.Cut("", text) {
 		switch {
-		case !hasTemplateSyntax(doc.Text), bytes.Contains(doc.Text, []byte("kind: CustomResourceDefinition")):
+		case !hasTemplateSyntax(doc.Text), bytes.Contains(doc.Text, []byte("kind: CustomResourceDefinition")), isInjectorConfig(&doc):
 		case DeclaresTraffic(doc.Text), declaresService.Match(doc.Text):
 			t.addVariables(source.Significant(string(doc.Text)))
 		case declaresWorkload.Match(doc.Text):
@@ -60,6 +60,19 @@ func (t *templateInputs) addTemplate(text []byte) bool {
 		t.addVariables(source.Statements(string(text))) // they can enclose other documents
 	}
 	return len(t.variables) > known
+}
+
+// isInjectorConfig recognizes the ConfigMap with the templates that istiod evaluates for sidecars and gateways.
+func isInjectorConfig(doc *source.Document) bool {
+	const name = "istio-sidecar-injector"
+	var object struct {
+		Kind     string
+		Metadata struct{ Name string }
+	}
+	if !bytes.Contains(doc.Text, []byte(name)) || doc.Decode(&object) != nil {
+		return false
+	}
+	return object.Kind == "ConfigMap" && strings.HasPrefix(object.Metadata.Name, name)
 }
 
 func hasTemplateSyntax(text []byte) bool {
