@@ -53,7 +53,8 @@ func (out *parsed) settle(d document, found bool) {
 			out.diagnostics, out.passed = nil, append(out.passed, skipped)
 		case manifest && strings.Contains(text, encryptedValue):
 			skipped.Why, skipped.document = Template, text
-			skipped.message = effect.Problem("the file is encrypted with SOPS").Next("Decrypt it, and pass the output with -f.").GapMessage
+			skipped.message = effect.Problem("the file is encrypted with SOPS").
+				Next("Decrypt it with --render COMMAND, which must print all manifests.").GapMessage
 			out.diagnostics, out.passed = nil, append(out.passed, skipped)
 		case found && template:
 			skipped.Why, skipped.document = Template, text

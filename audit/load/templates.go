@@ -30,7 +30,7 @@ func renderAdvice(document string) effect.Message {
 		return effect.Problem("the file is an unrendered template: it contains %s", m[0]).
 			Next("Set the variable with --var %s=VALUE, or use --render COMMAND.", m[1])
 	}
-	return effect.Problem("the file is an unrendered template").Next("Render the template with --render COMMAND.")
+	return effect.Problem("the file is an unrendered template").Next("Render it with --render COMMAND, which must print all manifests.")
 }
 
 // namePattern matches the example and the regular expression that Kubernetes appends to an error about a name.

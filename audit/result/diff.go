@@ -70,8 +70,8 @@ type Diff struct {
 	NotChecked []string `json:"notChecked,omitempty"`
 	// The changed files with Istio or Gateway API resources that no environment reads. A file that adds a resource has a gap instead.
 	UncheckedFiles []string `json:"uncheckedFiles,omitempty"`
-	// MissingServiceStep says how to check the new files outside the environments, if they might define a Service that a request lacks.
-	MissingServiceStep string `json:"-"`
+	// OutsideStep says how to check the new files outside the environments, if they might have what a failing request lacks.
+	OutsideStep string `json:"-"`
 	// True if the environment was not analyzed, because the change leaves its files and settings the same.
 	Unchanged bool `json:"unchanged,omitempty"`
 	// The kubeconfig context, if a live cluster was read.

@@ -95,7 +95,8 @@ func (s *Service) missingPortDoubt() Doubt {
 }
 
 // SupplyBackend is the next step if a placeholder stands in for a Service or its pods.
-const SupplyBackend = "Add the missing manifests with -f, download their chart with --allow-network, or use --on with a cluster snapshot"
+const SupplyBackend = "Add the missing manifests with -f or to the environment, download their chart with --allow-network, " +
+	"or use --on with a cluster snapshot"
 
 // podsDoubt covers a lack of endpoints. A workload with the Service's name shows that the selector is wrong.
 func (n *Network) podsDoubt(p *Path) Doubt {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
@@ -41,6 +42,18 @@ func (a *OutsideAdvice) BackendStep(unassigned []UnusedFile) string {
 	return "If a new file outside the environments defines the missing Service, " + a.inclusionStep(unassigned, "it")
 }
 
+// MoveStep says how to check a removed resource that one of some unassigned files now has. It returns "" if none has it.
+func (a *OutsideAdvice) MoveStep(unassigned []UnusedFile, removed result.Ref) string {
+	kind, _, _ := strings.Cut(removed.Kind, ".")
+	isSame := func(r outsideResource) bool { return r.id.Kind == kind && r.id.Name == removed.Name }
+	for _, file := range unassigned {
+		if len(file.inclusions) > 0 && file.outside != nil && slices.ContainsFunc(file.outside.after, isSame) {
+			return "If " + kind + " " + removed.Name + " has only moved to " + file.Name + ", " + a.inclusionStep(unassigned, "it")
+		}
+	}
+	return ""
+}
+
 func withBackends(files []UnusedFile) []UnusedFile {
 	return slices.DeleteFunc(slices.Clone(files), func(file UnusedFile) bool { return !file.addsBackend })
 }
@@ -70,7 +83,9 @@ func (a *OutsideAdvice) inclusionStep(files []UnusedFile, subject string) string
 
 // lacksNamespace reports a plain manifest whose route or policy would be checked in the environment's default namespace.
 func lacksNamespace(file UnusedFile) bool {
-	isPlain := slices.ContainsFunc(file.inclusions, func(in inclusion) bool { return in.method == addManifests })
+	isPlain := slices.ContainsFunc(file.inclusions, func(in inclusion) bool {
+		return in.method == addManifests && slices.Contains([]string{file.Name, path.Dir(file.Name)}, in.path.String())
+	})
 	return isPlain && file.outside != nil && slices.ContainsFunc(file.outside.after, func(r outsideResource) bool {
 		return r.id.Namespace == "" && r.id.Kind != "GatewayClass"
 	})
@@ -104,7 +119,7 @@ func (a *OutsideAdvice) environmentOf(in inclusion) string {
 		case isConfigured:
 			return " in environment " + element
 		case isVariant, slices.Contains(commonEnvironments, element):
-			return " in an environment for " + element
+			return ", each only in the existing environment that deploys it" // a new environment has no base to compare with
 		}
 	}
 	return ""

@@ -32,6 +32,10 @@ const (
 
 // inclusionsOf returns the edits for a file that no environment reads.
 func (c *Change) inclusionsOf(file source.Path, isManifest bool) []inclusion {
+	if deployer := c.outermostDeployer(file); deployer != file {
+		file = deployer
+		isManifest = true
+	}
 	if chart := chartOf(file, isManifest); !chart.IsZero() {
 		return []inclusion{{method: addChart, path: chart}}
 	}
