@@ -21,20 +21,21 @@ func (c *Change) outermostDeployer(file source.Path) source.Path {
 }
 
 func (c *Change) deployerOf(file source.Path) source.Path {
-	for _, dir := range withParents(file.Root(), file.Dir()) {
-		if deployer, isDeployed := c.outsideDeployers(file.Root())[dir]; isDeployed {
-			return deployer
+	root := file.Root()
+	for _, dir := range withParents(root, file.Dir()) {
+		if deployer, isDeployed := c.outsideDeployers(root)[dir.From(root)]; isDeployed {
+			return root.Join(deployer)
 		}
 	}
 	return source.Path{}
 }
 
 // outsideDeployers maps a directory to the changed, unread file with a controller that deploys it.
-func (c *Change) outsideDeployers(root source.Path) map[source.Path]source.Path {
+func (c *Change) outsideDeployers(root source.Path) map[string]string {
 	if c.deployers != nil {
 		return c.deployers
 	}
-	c.deployers = map[source.Path]source.Path{}
+	c.deployers = map[string]string{}
 	for _, name := range c.Files {
 		file := root.Join(name)
 		if !IsManifestName(name) || isSamplePath(file) || c.Head.analyzes(file) {
@@ -43,7 +44,7 @@ func (c *Change) outsideDeployers(root source.Path) map[source.Path]source.Path 
 		text, _ := file.Read() // a removed file deploys nothing
 		for _, doc := range source.Split(name, text) {
 			for _, dir := range deployedPaths(doc) {
-				c.deployers[root.Join(dir)] = file
+				c.deployers[root.Join(dir).From(root)] = name
 			}
 		}
 	}

@@ -68,15 +68,23 @@ func chartOf(file source.Path, isManifest bool) source.Path {
 }
 
 // includesOf parses each kustomization once, because a change can add hundreds of files that need them all.
-func (c *Change) includesOf(dir source.Path) []source.Path {
-	included, isKnown := c.includes[dir]
-	if !isKnown {
-		if c.includes == nil {
-			c.includes = map[source.Path][]source.Path{}
+func (c *Change) includesOf(dir source.Path) (included []source.Path) {
+	root := dir.Root()
+	if names, isKnown := c.includes[dir.From(root)]; isKnown {
+		for _, name := range names {
+			included = append(included, root.Join(name))
 		}
-		included, _ = kustomize.Includes(dir) // an invalid kustomization includes nothing
-		c.includes[dir] = included
+		return included
 	}
+	included, _ = kustomize.Includes(dir) // an invalid kustomization includes nothing
+	var names []string
+	for _, other := range included {
+		names = append(names, other.From(root))
+	}
+	if c.includes == nil {
+		c.includes = map[string][]string{}
+	}
+	c.includes[dir.From(root)] = names
 	return included
 }
 
