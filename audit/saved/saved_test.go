@@ -82,7 +82,8 @@ func (f *filler) fill(v reflect.Value, path string) {
 	if slices.Contains([]string{"mesh.Diagnostics.Unrelated", "mesh.Diagnostics.Document", "mesh.Diagnostics.Template"}, path) {
 		return // deliberately not saved
 	}
-	if path == "mesh.Diagnostics.Problem" || path == "mesh.Diagnostics.SuppliedByCluster" { // only init and a comparison of files use them
+	onlyForFiles := []string{"mesh.Diagnostics.Problem", "mesh.Diagnostics.NextStep", "mesh.Diagnostics.SuppliedByCluster"}
+	if slices.Contains(onlyForFiles, path) { // only init and a comparison of files use them
 		return
 	}
 	if strings.HasSuffix(path, ".Gaps.Digest") || strings.HasSuffix(path, ".Gaps.Facts") { // only a comparison uses them
