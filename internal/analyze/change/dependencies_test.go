@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/explain"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
@@ -121,7 +122,7 @@ func explainAddress(t *testing.T, r revision, url string) result.Outcome {
 }
 
 // TestNamedAddresses checks that diff agrees with explain. If an edit breaks an address that a workload names, diff reports that
-// address as lost, even if the traffic data lacks it. It reports no such failure if the address still works.
+// address as lost, even if the traffic data lacks it. It reports no such failure if the address works before and after a restart.
 func TestNamedAddresses(t *testing.T) {
 	broken, total := 0, 0
 	for seed := range meshtest.Seeds(24, 200) {
@@ -163,6 +164,25 @@ func TestNamedAddresses(t *testing.T) {
 	}
 }
 
+// withRunningProxies returns the head before the pods that keep their proxies restart.
+// For example, a sidecar accepts HBONE from an ambient client only after its restart.
+func withRunningProxies(t *testing.T, base, head revision) revision {
+	t.Helper()
+	snap := *head.Mesh.Snapshot
+	snap.Pods = slices.Clone(snap.Pods)
+	for i, pod := range snap.Pods {
+		running := snapshot.Find(base.Mesh.Snapshot.Pods, pod.Key())
+		if running != nil && running.Proxy != nil && pod.Proxy != nil {
+			snap.Pods[i] = *running
+		}
+	}
+	computed, err := audit.Compute(&snap, audit.Options{Details: true, Messages: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return revision{Side: change.SideOf(computed, "")}
+}
+
 // checkAddress reports whether the address fails in the head.
 func checkAddress(t *testing.T, address namedAddress, base, head revision) (fails bool) {
 	t.Helper()
@@ -184,6 +204,9 @@ func checkAddress(t *testing.T, address namedAddress, base, head revision) (fail
 			return isAddress && c.Fate == result.CallFails && slices.Contains(groups[c.ClientGroup].Clients, "app/client")
 		})
 		isFalseAlarm := isLost && after.Works && seen != nil // without traffic data, the client can also lose other hosts
+		if isFalseAlarm && len(d.Restarts) > 0 {
+			isFalseAlarm = explainAddress(t, withRunningProxies(t, base, head), address.url).Works
+		}
 		if isFalseAlarm || !isLost && !after.Works {
 			t.Errorf("%s, with traffic data: %t: diff reports a loss: %t, but explain has: %s", address.url, seen != nil, isLost, after.Text)
 		}
