@@ -29,7 +29,7 @@ func runCI(t *testing.T, makeScript string, args ...string) (output string, exit
 		".ci/install":  shell + `echo "install $1"`,
 		".ci/lint":     shell + `make "$1"`,
 		"fake/make":    shell + `echo "make $*"; ` + makeScript,
-		"fake/go":      shell,
+		"fake/go":      shell + `if [ "$1" != env ]; then echo "go $*"; fi`,
 		"fake/sudo":    shell + "exit 1",
 		"fake/unshare": shell + "exit 1",
 	} {
@@ -57,6 +57,16 @@ func TestShortRunHasOnlyItsOwnTargets(t *testing.T) {
 	want := []string{"make build", "make compat", "make demo", "make lint", "make page-check page-test", "make test", "make tidy"}
 	if exitCode != 0 || !slices.Equal(got, want) || strings.Contains(output, "--long") {
 		t.Errorf("exit code %d, want 0 and only %q:\n%s", exitCode, want, output)
+	}
+}
+
+func TestModulesAreDownloadedBeforeIsolatedStages(t *testing.T) {
+	for _, args := range []string{"", "--long", "test", "test-thorough", "shortcuts", "race", "race test"} {
+		output, _ := runCI(t, "", strings.Fields(args)...)
+		before, _, isIsolated := strings.Cut(output, "Running without isolation")
+		if !isIsolated || !strings.Contains(before, "go -C . mod download") {
+			t.Errorf(".ci/run %s:\n%s", args, output)
+		}
 	}
 }
 
