@@ -65,5 +65,5 @@ func (x *explainer) notSent(name string) []result.Cause {
 	if address.IsUnspecified() || x.caller.Kind == mesh.RouterProxy {
 		return x.notListening(x.caller, port, port)
 	}
-	return x.ofAddress(x.caller.View, address, port)
+	return x.ofAddress(x.caller, address, port)
 }

@@ -120,6 +120,13 @@ func describeOutcome(s *reach.Summary) result.Outcome {
 	if r.Source.System == dataplane.Istiod && o.Failed() {
 		outcome.Text += ", so istiod cannot fetch the JWKS; without cached keys, requests with a JWT get 401"
 	}
+	switch {
+	case s.Worst.WithoutStall == nil:
+	case o.Succeeded(): // see classifyStall
+		outcome.Text += "; the connection hangs if the server speaks first"
+	default:
+		outcome.Message.NextStep = resolveClientStall
+	}
 	if o.Reason == dataplane.EndpointsNotInInput {
 		outcome.Text = deliveryText(r, o, outcome.AnsweredBy) + "; success " + outcome.Text
 	}

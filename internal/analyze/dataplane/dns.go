@@ -35,8 +35,9 @@ func (dnsHop) forward(n *Network, f *Flow) []branch {
 		return finish(step, answer.Failure)
 	}
 	var branches []branch
-	for _, group := range n.recordGroups(&answer, answer.peersOf(f.At)) {
+	for _, group := range n.groupRecordsByClaim(f, &answer, answer.peersOf(f.At)) {
 		next := f.to(netip.AddrPortFrom(group.endpoint.Address.Addr(), f.Destination.Port()))
+		next.awaitsGreeting = mayAwaitGreeting(f.Request, &answer)
 		if f.Request.Source.Principal == "" { // the imports of a client outside the input are unknown
 			next.allocated = answer.allocatedAddress(group.endpoint.Address.Addr())
 		}
@@ -52,8 +53,11 @@ func (dnsHop) inspect(n *Network, f *Flow, fp *Fingerprint) {
 		fp.addText(n.namesOf(f.At, f.Request.Host, f.Request.Port)...)
 	}
 	fp.add(n.egressDigest(f.At))
+	if mayAwaitGreeting(f.Request, &answer) {
+		fp.addText(string(ServerFirstStall))
+	}
 	addValue(fp, len(answer.Records)) // peersOf changes the shares
-	for _, group := range n.recordGroups(&answer, answer.Records) {
+	for _, group := range n.groupRecordsByClaim(f, &answer, answer.Records) {
 		address := group.endpoint.Address.Addr()
 		addValue(fp, address)
 		addValue(fp, answer.allocatedAddress(address))

@@ -17,6 +17,9 @@ type Path struct {
 	Share   float64 // fraction of identical requests that take this path
 	Steps   []*Step
 	Outcome Outcome // as the client sees it
+	// WithoutStall is set if the client's sidecar waits for data from a client that probably waits for its server.
+	// It is the outcome for a client that sends data first.
+	WithoutStall *Outcome
 	// Target is the last request of a client that follows redirects. It is nil if there is no
 	// redirect, or if the redirect leads to a host that the proxy does not serve.
 	Target *Path

@@ -44,6 +44,7 @@ func PreferredService(services []*mesh.Service, port int) *mesh.Service {
 type registry struct {
 	wildcards map[string]*mesh.Service // the first service for each lowercase suffix
 	tcpRoutes []tcpRoute
+	claims    addressClaims
 
 	variablePrincipals bool   // a policy names a client with the placeholder of a variable
 	hosts              uint64 // digest of all hosts
@@ -53,7 +54,7 @@ func (n *Network) registry(view *mesh.View) *registry {
 	if known := n.registries[view]; known != nil {
 		return known
 	}
-	r := &registry{tcpRoutes: tcpRoutesOf(view), wildcards: map[string]*mesh.Service{}}
+	r := &registry{tcpRoutes: tcpRoutesOf(view), claims: indexClaims(view), wildcards: map[string]*mesh.Service{}}
 	r.variablePrincipals = slices.ContainsFunc(namedClients(view, nil), clientPattern.hasVariable)
 	for _, svc := range view.Services {
 		r.hosts += maphash.String(seed, svc.Host)

@@ -24,6 +24,8 @@ type Request struct {
 	Callout *Callout
 	// FromPeer asks for another replica as the source if the host is the name of the client's own pod; see reach.Client.Request.
 	FromPeer bool
+	// AwaitsGreeting marks a TCP client that is known to use a server-first protocol. Otherwise, the port's name and number decide.
+	AwaitsGreeting bool
 
 	SNI         string // empty: Host
 	Certificate bool   // the client presents a certificate

@@ -56,6 +56,7 @@ type Flow struct {
 
 	authorizers     []string   // clusters of the external authorization checks in progress, innermost last
 	assumesAutoMTLS bool       // see withAutoMTLS
+	awaitsGreeting  bool       // see mayAwaitGreeting
 	allocated       netip.Addr // see Network.allocatedAddress
 }
 
@@ -166,6 +167,7 @@ func (n *Network) trace(first Hop, flow *Flow) (paths []Path) {
 				paths = append(paths, Path{
 					Share: share * b.share, Steps: slices.Clone(stack), Outcome: n.clientOutcome(stack), Harmless: n.harmlessFilters(stack),
 				})
+				paths[len(paths)-1].applyClientStall()
 			}
 			stack = stack[:len(stack)-1]
 		}

@@ -123,7 +123,7 @@ func passesThrough(s *scope.Scope) bool {
 }
 
 // needsProxy reports whether importing a host would add mutual TLS, a route or a DestinationRule's TLS, or whether that is unknown.
-// The PROXY protocol counts too. address is the one that the client connects to, or "" if it is unknown.
+// Tunnels and the PROXY protocol count too. address is the one that the client connects to, or "" if it is unknown.
 func (c *SidecarCheck) needsProxy(proxy *mesh.Proxy, r Record, address string) bool {
 	all := c.Unscoped(proxy)
 	svc := all.Service(r.Host)
@@ -139,7 +139,7 @@ func (c *SidecarCheck) needsProxy(proxy *mesh.Proxy, r Record, address string) b
 	if rule := all.DestinationRule(svc.Service, proxy); rule != nil {
 		policy = rule.Spec.GetTrafficPolicy()
 	}
-	if policy.GetProxyProtocol() != nil {
+	if policy.GetProxyProtocol() != nil || policy.GetTunnel() != nil {
 		return true
 	}
 	return slices.ContainsFunc(svc.Ports, func(port mesh.Port) bool {
