@@ -84,6 +84,10 @@ func TestHidesOnlyServicesThatStayReachable(t *testing.T) {
 		"an HTTP host on its port": {
 			others: nodeService("ops/db", 3306, "") + external("ops/admin", "admin.example", 3306, "HTTP"), want: "ops/kubelet",
 		},
+		"a TLS host on its port": {
+			others: nodeService("ops/db", 3306, "") + external("ops/cloud", "db.example", 3306, "TLS"), want: "ops/kubelet",
+		},
+		"a TLS host on a port where the client speaks first": {others: external("ops/cloud", "db.example", 10250, "TLS"), want: "ops/kubelet"},
 		"a policy for the whole mesh": {
 			others: object("AuthorizationPolicy", "istio-system/all", "rules: [{from: [{source: {namespaces: [shop]}}]}]"), want: "ops/kubelet",
 		},
@@ -198,5 +202,43 @@ func TestHidesTheServicesOfTheEnvoyRecording(t *testing.T) {
 		if !slices.ContainsFunc(r.Notes, func(n Note) bool { return n.HidesUnused() && slices.Contains(n.Steps, step) }) {
 			t.Errorf("%s is not hidden: %v", name, r.Ranking)
 		}
+	}
+}
+
+const injectionWebhook = `---
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingWebhookConfiguration
+metadata: {name: istio-sidecar-injector, labels: {istio.io/rev: default, app: sidecar-injector}}
+webhooks:
+- name: namespace.sidecar-injector.istio.io
+  clientConfig: {url: "https://injector.example/inject"}
+  namespaceSelector: {matchLabels: {istio-injection: enabled}}
+  rules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]
+`
+
+func TestHidingConsidersLaterPods(t *testing.T) {
+	const closed = "outboundTrafficPolicy: {mode: REGISTRY_ONLY}"
+	const injected = "---\n{apiVersion: v1, kind: Namespace, metadata: {name: agents, labels: {istio-injection: enabled}}}\n"
+	server := func(labels string) string {
+		toEndpoint := strings.NewReplacer("namespace: ops", "labels: {"+labels+"}, namespace: agents", "10.9.0.1", "10.1.0.7")
+		return injected + toEndpoint.Replace(runningPod)
+	}
+	for name, c := range map[string]struct{ others, reason string }{
+		"a Sidecar imports the host":      {object("Sidecar", "batch/a", closed+", egress: [{hosts: [ops/kubelet.ops@]}]"), "Sidecar batch/a"},
+		"a Sidecar imports all hosts":     {object("Sidecar", "batch/a", closed), "Sidecar batch/a"},
+		"a Sidecar selects no pod":        {object("Sidecar", "api/a", closed+", workloadSelector: {labels: {app: step}}"), "Sidecar api/a"},
+		"a Sidecar imports other hosts":   {object("Sidecar", "batch/a", closed+", egress: [{hosts: [./*, api/*]}]"), ""},
+		"a Sidecar allows passthrough":    {object("Sidecar", "batch/a", "egress: [{hosts: [ops/*]}]"), ""},
+		"a Sidecar in the same namespace": {object("Sidecar", "ops/a", closed), ""},
+		"a server awaits its sidecar":     {server(""), "agents/agent get a sidecar"},
+		"a webhook selects the server":    {server("") + injectionWebhook, "agents/agent get a sidecar"},
+		"a server opts out":               {server(`sidecar.istio.io/inject: "false"`), ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, note := findHiding(t, meshConfig("{}")+nodeService("ops/kubelet", 10250, "")+c.others, "", Options{})
+			if note.HidesUnused() != (c.reason == "") || !strings.Contains(fmt.Sprint(r.Skipped), c.reason) {
+				t.Errorf("steps: %v; skipped: %v, want %q", note.Steps, r.Skipped, c.reason)
+			}
+		})
 	}
 }
