@@ -287,6 +287,7 @@ conformance-full: conformance-build ## Compare on $(FULL) random meshes with fre
 
 ENVOY_SEED   := $(or $(ENVOY_SEED),$(BASE))
 ENVOY_MESHES ?= 20
+ENVOY_FIXED  := hidden-services server-first
 
 # Network namespaces need root.
 AS_ROOT = $(if $(filter 0,$(shell id -u)),,sudo)
@@ -296,9 +297,9 @@ ENVOYS  = $(AS_ROOT) bin/envoys -envoy '$(abspath $(ENVOY))' \
 .PHONY: envoy-conformance
 envoy-conformance: conformance-build ## Compare the request simulation with real Envoys on random meshes (needs ENVOY=BINARY, and root or sudo)
 	@echo "to repeat this run: make envoy-conformance ENVOY_SEED=$(ENVOY_SEED) ENVOY_MESHES=$(ENVOY_MESHES)"
-	cd conformance && $(AS_ROOT) rm -rf bin/envoy-seeds && mkdir bin/envoy-seeds && cp -R ../testdata/envoy/hidden-services bin/envoy-seeds
-	cd conformance && $(ENVOYS) -seed $(ENVOY_SEED) -n $(ENVOY_MESHES) bin/envoy-seeds/hidden-services
-	$(GO) test -vet=off -count=1 -v -run 'TestEnvoyRecordings|TestHiddenServices' ./audit/explain \
+	cd conformance && $(AS_ROOT) rm -rf bin/envoy-seeds && mkdir bin/envoy-seeds && cp -R $(addprefix ../testdata/envoy/,$(ENVOY_FIXED)) bin/envoy-seeds
+	cd conformance && $(ENVOYS) -seed $(ENVOY_SEED) -n $(ENVOY_MESHES) $(addprefix bin/envoy-seeds/,$(ENVOY_FIXED))
+	$(GO) test -vet=off -count=1 -v -run 'TestEnvoyRecordings|TestHiddenServices|TestGreeting' ./audit/explain \
 	  -recordings $(CURDIR)/conformance/bin/envoy-seeds -agreement 99.5
 	$(GO) test -vet=off -count=1 -exec '$(AS_ROOT) unshare --net' -run TestScripts/envoy-real ./plugin -envoy '$(abspath $(ENVOY))'
 

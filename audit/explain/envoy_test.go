@@ -143,6 +143,8 @@ func (r *recordedRequest) worked() bool {
 // difference describes the first part of an outcome that was not observed, or returns "".
 func (r *recordedRequest) difference(o *result.Outcome) string {
 	switch seen := &r.Observed; {
+	case o.Reason == dataplane.ServerFirstStall && !r.worked(): // the simulation cannot know that the server speaks first
+		return ""
 	case !o.Judged:
 		return "no verdict"
 	case o.Works != r.worked() && o.Reason != dataplane.RedirectLoop: // the recorded client follows no redirects
@@ -214,5 +216,24 @@ func TestHiddenServicesStayReachable(t *testing.T) {
 	}
 	if !arrived["http"] || !arrived["https"] || !arrived["tcp"] {
 		t.Errorf("only these protocols arrived: %v", arrived)
+	}
+}
+
+// A greeting arrives unless the connection passes through a wildcard listener that has a TLS or HTTP host.
+func TestGreetingOfServerFirstProtocol(t *testing.T) {
+	requests, simulator := readRecording(t, filepath.Join(*recordings, "server-first", "observed.json"))
+	var hanging []string
+	for i := range requests {
+		r := &requests[i]
+		if !r.worked() {
+			hanging = append(hanging, r.URL)
+		}
+		o := r.simulate(t, simulator)[0]
+		if stalls := o.Reason == dataplane.ServerFirstStall; o.Works != r.worked() || stalls == r.worked() {
+			t.Errorf("%s: greeted: %t; simulation: %s", r.URL, r.worked(), o.Text)
+		}
+	}
+	if want := []string{"tcp://hidden.infra:587", "tcp://hidden.infra:2525"}; !slices.Equal(hanging, want) {
+		t.Errorf("no greeting from %v, want %v", hanging, want)
 	}
 }

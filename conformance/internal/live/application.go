@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"net"
 	"net/http"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -49,14 +50,26 @@ func (a *application) start(h *host, ports []int32) error {
 			if err != nil {
 				return err
 			}
+			serve := a.detect
+			if greetsFirst(strconv.Itoa(int(port))) {
+				serve = a.greet
+			}
 			go func() {
 				for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
-					go a.detect(conn)
+					go serve(conn)
 				}
 			}()
 		}
 		return nil
 	})
+}
+
+// greetsFirst reports the SMTP ports, on which the application speaks first and a TCP client sends nothing.
+func greetsFirst(port string) bool { return port == "25" || port == "587" || port == "2525" }
+
+func (a *application) greet(conn net.Conn) {
+	_ = json.NewEncoder(conn).Encode(Backend{App: a.name}) // the client notices a failure
+	_ = conn.Close()
 }
 
 func (a *application) detect(raw net.Conn) {

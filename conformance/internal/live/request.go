@@ -26,6 +26,8 @@ import (
 const (
 	requestLimit = 30 * time.Second
 	concurrency  = 8
+	// greetingLimit exceeds Envoy's default timeout for listener filters, 15 seconds.
+	greetingLimit = 17 * time.Second
 )
 
 // Request is a request in the terms of "mesh-audit explain", with its result.
@@ -163,7 +165,11 @@ func (m *Mesh) send(ctx context.Context, r *Request, probe int) error {
 		maps.Copy(header, r.Headers)
 		switch scheme {
 		case "tcp":
-			r.Observed.Backend = exchangeTCP(conn)
+			if greetsFirst(port) {
+				r.Observed.Backend = awaitGreeting(conn)
+			} else {
+				r.Observed.Backend = exchangeTCP(conn)
+			}
 		case "grpc":
 			r.Observed.addResponse(exchangeGRPC(ctx, conn, rest, header))
 		case "https":
@@ -189,6 +195,13 @@ func (o *Observed) addResponse(r response) {
 	if backend := (&Backend{}); json.Unmarshal([]byte(r.header.Get(echoHeader)), backend) == nil && r.status <= http.StatusOK {
 		o.Backend = backend
 	}
+}
+
+func awaitGreeting(conn net.Conn) (backend *Backend) {
+	if conn.SetReadDeadline(time.Now().Add(greetingLimit)) != nil || json.NewDecoder(conn).Decode(&backend) != nil {
+		return nil
+	}
+	return backend
 }
 
 func exchangeTCP(conn net.Conn) (backend *Backend) {
