@@ -92,6 +92,7 @@ func (p *Pass) routersOfHosts() map[string][]result.Ref {
 	seen := map[virtualHost]bool{}
 	var lists xdslist.SeenParts
 	out := map[string][]result.Ref{}
+	wildcards := p.wildcardHosts()
 	add := func(routes string, part *result.Part) {
 		if part.By.IsZero() || !p.isConfigured(part, routes) {
 			return
@@ -103,7 +104,13 @@ func (p *Pass) routersOfHosts() map[string][]result.Ref {
 			}
 			seen[key] = true
 		}
-		for _, host := range append([]string{part.Service}, part.Domains...) {
+		hosts := append([]string{part.Service}, part.Domains...)
+		for _, wildcard := range wildcards[part.By] {
+			if hostname.Within(part.Service, wildcard) {
+				hosts = append(hosts, wildcard)
+			}
+		}
+		for _, host := range hosts {
 			if !slices.Contains(out[host], part.By) {
 				out[host] = append(out[host], part.By)
 			}
@@ -122,13 +129,28 @@ func (p *Pass) routersOfHosts() map[string][]result.Ref {
 	return out
 }
 
+// wildcardHosts returns the wildcard hosts of each VirtualService.
+func (p *Pass) wildcardHosts() map[result.Ref][]string {
+	wildcards := map[result.Ref][]string{}
+	for _, view := range p.Mesh.Views {
+		for _, vs := range view.VirtualServices {
+			for _, host := range vs.Spec.GetHosts() {
+				if hostname.IsWildcard(host) {
+					wildcards[vs.Ref()] = append(wildcards[vs.Ref()], host)
+				}
+			}
+		}
+	}
+	return wildcards
+}
+
 // losesAt reports that sidecars which have the routes of an object for a host would have
 // those of a VirtualService without it.
 func (p *Pass) losesAt(by result.Ref, vs *mesh.VirtualService, host string) bool {
 	for s, at := range p.scopes() {
 		if at.Kind != mesh.SidecarProxy || !slices.ContainsFunc(s.Resources.RDS, func(r *result.Resource) bool {
 			return xdslist.FirstPart(r, func(part *result.Part) bool {
-				return part.By == by && (part.Service == host || slices.Contains(part.Domains, host))
+				return part.By == by && (hostname.Within(part.Service, host) || slices.Contains(part.Domains, host))
 			}) != nil
 		}) {
 			continue

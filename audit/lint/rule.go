@@ -104,6 +104,7 @@ var Rules = []*Rule{
 	podsNeedRestart,
 	namespaceNotDiscovered,
 	telemetryOverridden,
+	exportToEmpty,
 	needsWaypoint,
 	waypointUnusable,
 	gatewayBypassesWaypoint,

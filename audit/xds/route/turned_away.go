@@ -126,6 +126,19 @@ func (b *Builder) tellTaken(g *hostGroup, host string) {
 	})
 }
 
+// recordShadowedWildcard records that the services under a wildcard get only the HTTP routes of its first VirtualService.
+func (b *Builder) recordShadowedWildcard(vs, first *mesh.VirtualService, wildcard string) {
+	isShadowed := first != nil && first != vs && len(vs.Spec.GetHttp()) > 0
+	if !isShadowed || !b.Rec.Explains() {
+		return
+	}
+	b.Rec.Excluded(wildcard, result.Reason{
+		Rule: "RDS-5", Word: "host-shadowed", Object: vs.Ref(), Field: vs.Field("spec.hosts"),
+		Text: "sidecars ignore these HTTP routes on every port, because VirtualService " + first.Namespace + "/" + first.Name +
+			" also has the wildcard host " + wildcard + " and takes precedence",
+	})
+}
+
 // originReasons name the other objects whose routes a VirtualService has: delegates
 // (VIS-6), or what istiod made it of (GWA-35, ING-3).
 func (b *Builder) originReasons(vs *mesh.VirtualService) []result.ReasonID {
