@@ -15,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/hostreport"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 	"github.com/mesh-audit/mesh-audit/report"
@@ -97,16 +98,17 @@ type hostQuestion struct {
 	notFound error // replaces the error for an unknown host; can be nil
 	misuse   error // replaces the report of a known host; can be nil
 	// adviseOnTraffic edits the options of the text report if suggest would reject the traffic data. It can be nil.
-	adviseOnTraffic func(*audit.Computation, *report.ScopeOptions)
+	adviseOnTraffic func(*audit.Computation, *dependency.Index, *report.ScopeOptions)
 }
 
 func (o *scopeOptions) hostQuestion(g *global, in *input.Mesh, hosts []string, selected audit.Selection) hostQuestion {
 	q := hostQuestion{hosts: hosts, selected: selected, output: o.output, seen: o.seen, table: o.tableOptions(g, in.Snapshot)}
-	q.adviseOnTraffic = func(computed *audit.Computation, table *report.ScopeOptions) {
+	q.adviseOnTraffic = func(computed *audit.Computation, dependencies *dependency.Index, table *report.ScopeOptions) {
 		if o.seen == nil || len(computed.Mesh().Views) == 0 {
 			return
 		}
-		o.reviewTraffic(g.command.Context(), computed, in)
+		options := suggest.Options{Traffic: o.seen, Namespace: o.selection.Namespace}
+		o.hasUnfitTraffic = !suggest.AcceptsTraffic(g.command.Context(), computed, dependencies, options)
 		if o.hasUnfitTraffic {
 			table.UnfitTraffic = true
 			table.InputFlags = o.nextArguments()
@@ -158,7 +160,7 @@ func (q hostQuestion) answer(g *global, in *input.Mesh) error {
 		err = write(g.streams.Out, reports[0])
 	} else {
 		if q.adviseOnTraffic != nil {
-			q.adviseOnTraffic(computed, &q.table)
+			q.adviseOnTraffic(computed, dependencies, &q.table)
 		}
 		err = report.ScopeOfHosts(g.streams.Out, a, reports, q.table)
 	}

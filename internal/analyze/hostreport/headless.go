@@ -24,6 +24,11 @@ func podAddresses(view *mesh.View, svc *mesh.Service) map[string]bool {
 	for _, endpoint := range view.Endpoints.Of(svc.Host, svc.Namespace) {
 		addresses[endpoint.Address] = true
 	}
+	for _, port := range svc.Ports { // with exportTo "~", istiod's registry lacks the endpoints
+		for _, endpoint := range view.BalancedByPort(svc, port.Number) {
+			addresses[endpoint.Address] = true
+		}
+	}
 	return addresses
 }
 

@@ -167,7 +167,7 @@ func (r *Reporter) unattached(view *mesh.View, m *snapshot.Meta) *result.Cause {
 	for _, idle := range r.mesh.Idle {
 		isAboutParents := idle.Field == "" || strings.HasPrefix(idle.Field, "spec.parentRefs") || idle.Field == "spec.hostnames"
 		if isAboutParents && idle.Object == m.Ref() {
-			return &result.Cause{Object: idle.Object, Field: idle.Field, Text: idle.Text}
+			return new(notAttached(result.Cause{Object: idle.Object, Field: idle.Field, Text: idle.Text}))
 		}
 	}
 	return discovery.Unselected(view, m)
