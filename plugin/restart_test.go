@@ -142,7 +142,7 @@ func TestRestartVerdicts(t *testing.T) {
 		{"image triggers a harmless move", awaitingMove.cluster(), newImage(awaitingMove), plugin.ExitOK, "1 proxy moves"},
 		{
 			"image triggers the loss of a setting", awaitingLossOfDNS, newImage(withoutDNS), plugin.ExitYes,
-			"users.db.example.*settings that the running pods lack",
+			"users.db.example.*" + namesDNSCapture,
 		},
 		{"image of a current pod", withDatabases.cluster(), newImage(withDatabases), plugin.ExitOK, "^No difference"},
 		{"unrelated edit before the loss of a setting", awaitingLossOfDNS, unrelated, plugin.ExitOK, "^No new failures"},

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	meshconfig "istio.io/api/mesh/v1alpha1"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -60,7 +61,7 @@ func (f *meshFacts) readAmbient(r *load.Result, o snapshot.Overrides) {
 		f.ambient = UsesAmbient(r)
 	}
 	if f.ambient && !installed {
-		f.defaults = map[string]any{"proxyMetadata": map[string]any{hboneVariable: "true"}}
+		f.defaults = &meshconfig.ProxyConfig{ProxyMetadata: map[string]string{hboneVariable: "true"}}
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	networkingv1beta1 "istio.io/client-go/pkg/apis/networking/v1beta1"
+	meshconfig "istio.io/api/mesh/v1alpha1"
 	admissionv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/gatewayapi"
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/proxyconfig"
 	"github.com/mesh-audit/mesh-audit/internal/shared/imageref"
 )
 
@@ -26,12 +27,11 @@ type meshFacts struct {
 	root         string
 	trustDomain  string
 	discovered   map[string]string // labels with which a namespace matches meshConfig.discoverySelectors
-	id           string
-	cluster      string // of istiod, which injection writes into its proxies
+	cluster      string            // of istiod, which injection writes into its proxies
 	autoAllocate bool
-	defaults     map[string]any    // meshConfig.defaultConfig
-	tags         map[string]string // tag → revision
-	proxyConfigs []*networkingv1beta1.ProxyConfig
+	defaults     *meshconfig.ProxyConfig // meshConfig.defaultConfig
+	tags         map[string]string       // tag → revision
+	proxyConfigs []*proxyconfig.Resource
 	namespace    string // istiod's
 	gateways     gatewayapi.Flags
 	deploys      gatewayapi.DeployOptions
@@ -46,12 +46,16 @@ type meshFacts struct {
 
 	revisions      map[string]*meshFacts // has a key for each installed revision; see of
 	nativeSidecars string                // ENABLE_NATIVE_SIDECARS of one revision, if it is "true" or "false"
+
+	settings map[settingsKey]*proxySettings // see settingsFor
 }
 
 // findMesh reads them from the istiod Deployments, the mesh ConfigMaps and the
 // webhooks. With several revisions the first by name decides what is shared.
 func findMesh(r *load.Result, o snapshot.Overrides) meshFacts {
 	f := meshFacts{version: o.IstioVersion, versions: map[string]string{}, tags: map[string]string{}}
+	f.proxyConfigs = proxyConfigsIn(r)
+	f.settings = map[settingsKey]*proxySettings{}
 	var istiod *appsv1.Deployment
 	var config *corev1.ConfigMap
 	istiods := map[string]*appsv1.Deployment{} // by revision
@@ -74,8 +78,6 @@ func findMesh(r *load.Result, o snapshot.Overrides) meshFacts {
 			if (d.Name == "istio" || strings.HasPrefix(d.Name, "istio-")) && d.Data["mesh"] != "" && (config == nil || d.Name < config.Name) {
 				config = d
 			}
-		case *networkingv1beta1.ProxyConfig:
-			f.proxyConfigs = append(f.proxyConfigs, d)
 		case *admissionv1.MutatingWebhookConfiguration:
 			for i := range d.Webhooks {
 				f.injectByDefault = f.injectByDefault || d.Webhooks[i].Name == "auto.sidecar-injector.istio.io"
@@ -192,8 +194,8 @@ func (f *meshFacts) readConfig(text string) {
 	}
 	f.root = cmp.Or(config.RootNamespace, f.root)
 	f.trustDomain = cmp.Or(config.TrustDomain, f.trustDomain)
-	f.defaults = mergeProxyConfig(f.defaults, config.DefaultConfig)
-	f.id, _ = f.defaults["meshId"].(string)
+	f.defaults = cmp.Or(f.defaults, &meshconfig.ProxyConfig{})
+	proxyconfig.Merge(config.DefaultConfig, f.defaults, "")
 }
 
 // resolve turns a tag into its revision.

@@ -18,3 +18,18 @@ func TestProxyConfigs(t *testing.T) {
 `)
 	has(t, out, `value: '{"concurrency":1,"proxyMetadata":{"A":"mesh","B":"all","C":"root","D":"own"}}'`)
 }
+
+// For a gateway that it deploys, istiod reads the namespace's ProxyConfig, but neither the pod's other labels nor its annotation.
+func TestProxyConfigsOfDeployedGateway(t *testing.T) {
+	out := completed(t, `
+{apiVersion: gateway.networking.k8s.io/v1, kind: Gateway, metadata: {name: edge, namespace: shop}, spec: {gatewayClassName: istio,
+  listeners: [{name: http, port: 80, protocol: HTTP}],
+  infrastructure: {labels: {tier: edge}, annotations: {proxy.istio.io/config: "concurrency: 2"}}}}
+---
+{apiVersion: networking.istio.io/v1beta1, kind: ProxyConfig, metadata: {name: all, namespace: shop}, spec: {concurrency: 1}}
+---
+{apiVersion: networking.istio.io/v1beta1, kind: ProxyConfig, metadata: {name: tier, namespace: shop},
+  spec: {selector: {matchLabels: {tier: edge}}, concurrency: 3}}
+`)
+	has(t, out, `value: '{"concurrency":1}'`)
+}

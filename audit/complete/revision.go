@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"slices"
 
-	networkingv1beta1 "istio.io/client-go/pkg/apis/networking/v1beta1"
 	appsv1 "k8s.io/api/apps/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/proxyconfig"
 	"github.com/mesh-audit/mesh-audit/internal/model/revisions"
 )
 
@@ -33,7 +33,7 @@ func (f *meshFacts) readRevisions(r *load.Result, istiods map[string]*appsv1.Dep
 		if native := cmp.Or(o.Env["ENABLE_NATIVE_SIDECARS"], env["ENABLE_NATIVE_SIDECARS"]); native == "true" || native == "false" {
 			own.nativeSidecars = native
 		}
-		own.proxyConfigs = slices.DeleteFunc(slices.Clone(f.proxyConfigs), func(c *networkingv1beta1.ProxyConfig) bool {
+		own.proxyConfigs = slices.DeleteFunc(slices.Clone(f.proxyConfigs), func(c *proxyconfig.Resource) bool {
 			label, isLabeled := c.Labels[labelRevision]
 			return isLabeled && label != revision
 		})

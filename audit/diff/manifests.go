@@ -47,7 +47,7 @@ func (c *comparer) editedManifests(differences []*difference) (edited []result.I
 	generated := map[object][]*difference{} // by manifest
 	for _, d := range differences {
 		own[objectOf(d.Ref())] = d
-		if manifest := cmp.Or(d.manifest, generatorOf(d.latest())); manifest != (object{}) {
+		if manifest := cmp.Or(d.manifest, generatorOf(d.latest()), c.recreatorOf(d)); manifest != (object{}) {
 			generated[manifest] = append(generated[manifest], d)
 		}
 	}
@@ -66,6 +66,7 @@ func (c *comparer) editedManifests(differences []*difference) (edited []result.I
 			add(&d.Input)
 		}
 	}
+	isRestarted := c.restartedWorkloads(differences)
 	for manifest, products := range generated {
 		switch {
 		case own[manifest] != nil:
@@ -74,7 +75,7 @@ func (c *comparer) editedManifests(differences []*difference) (edited []result.I
 		case manifest.kind == "Endpoints":
 			add(c.endpointsEdit(manifest, products))
 		default:
-			add(c.editShownByPods(manifest, products))
+			add(c.editShownByPods(manifest, products, isRestarted[manifest]))
 		}
 	}
 	for _, d := range differences { // a generated object can also be in the files or in the cluster
@@ -231,9 +232,12 @@ func describeRollout(in *result.Input, products []*difference) {
 
 // editShownByPods returns the input for a workload whose digest is the same on both sides, or nil if its synthesized Pods show no edit.
 // Pods also differ because of their Namespace, the injector or the Nodes, but those edits change neither their names nor these fields.
-func (c *comparer) editShownByPods(workload object, pods []*difference) *result.Input {
+func (c *comparer) editShownByPods(workload object, pods []*difference, isRestarted bool) *result.Input {
+	if !effect.IsWorkload(workload.kind) || workload.kind == "DaemonSet" && !isRestarted {
+		return nil
+	}
 	was, is := c.base.object(workload), c.head.object(workload)
-	if was == nil || is == nil || is.Assumed || !effect.IsWorkload(workload.kind) || workload.kind == "DaemonSet" {
+	if was == nil || is == nil || is.Assumed {
 		return nil
 	}
 	pods = slices.DeleteFunc(slices.Clone(pods), func(d *difference) bool { return d.Ref().Kind != "Pod" })
@@ -254,7 +258,7 @@ func (c *comparer) editShownByPods(workload object, pods []*difference) *result.
 		return in
 	}
 	// The name of a Deployment's Pod has the hash of the entire template, and an autoscaler changes the number of Pods.
-	if slices.ContainsFunc(pods, func(d *difference) bool { return d.Change != "changed" }) {
+	if isRestarted || slices.ContainsFunc(pods, func(d *difference) bool { return d.Change != "changed" }) {
 		return in
 	}
 	return nil

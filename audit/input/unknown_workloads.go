@@ -85,5 +85,7 @@ func (c *comparison) assumeWorkloads(base, head *Mesh) {
 	if len(c.Inject) == 0 && base.origin.labels.gainsLabel(head.origin.labels) {
 		mode = min(mode, placeholder.InjectUndeclared)
 	}
-	base.Snapshot, head.Snapshot = placeholder.AddWorkloads(base.revision(), head.revision(), mode, c.observed())
+	after := head.revision()
+	after.Moves = c.revisions.Moves
+	base.Snapshot, head.Snapshot = placeholder.AddWorkloads(base.revision(), after, mode, c.observed())
 }

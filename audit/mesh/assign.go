@@ -30,6 +30,9 @@ func (a *assignment) viewFor(pod *snapshot.Pod, env map[string]string) *View {
 	if len(a.views) == 1 && a.asked == "" {
 		return a.views[0]
 	}
+	if view := a.atAddress(env["XDS_ADDRESS"]); view != nil {
+		return view
+	}
 	var namespaceLabels map[string]string
 	if ns := a.namespaces[pod.Namespace]; ns != nil {
 		namespaceLabels = ns.Labels
@@ -50,6 +53,11 @@ func (a *assignment) viewFor(pod *snapshot.Pod, env map[string]string) *View {
 		return nil
 	}
 	view := a.find(DefaultRevision)
+	acceptsZtunnel := func(v *View) bool { return v != nil && v.Flags.Ambient }
+	needsOtherView := proxyKind(pod.Proxy.Args) == result.Ztunnel && !acceptsZtunnel(view)
+	if i := slices.IndexFunc(a.views, acceptsZtunnel); needsOtherView && i >= 0 {
+		view = a.views[i]
+	}
 	if view == nil {
 		// An istiod that a change only leaves behind has no new proxies.
 		isCurrent := func(v *View) bool { return v.Istiod == nil || v.Istiod.Annotations[snapshot.RetainedAnnotation] == "" }
@@ -60,6 +68,20 @@ func (a *assignment) viewFor(pod *snapshot.Pod, env map[string]string) *View {
 		Text: "the pod does not specify which istiod it connects to, so revision " + view.Revision + " is assumed",
 	})
 	return view
+}
+
+// atAddress returns the istiod whose Service or tag a ztunnel's XDS_ADDRESS names, or nil.
+func (a *assignment) atAddress(address string) *View {
+	service, domain, _ := strings.Cut(strings.TrimPrefix(address, "https://"), ".")
+	tag, isTag := strings.CutPrefix(service, "istiod-revision-tag-")
+	for _, view := range a.views {
+		hasService := view.Istiod != nil && view.Istiod.Name == service
+		hasTag := isTag && slices.Contains(view.Tags, tag)
+		if (hasService || hasTag) && strings.HasPrefix(domain, view.Namespace+".") {
+			return view
+		}
+	}
+	return nil
 }
 
 // find looks a revision up by its name, else by a tag.

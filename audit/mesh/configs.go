@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
 	networking "istio.io/api/networking/v1alpha3"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/apifields"
 )
 
 // byCreation is istiod's usual order: creation time, name, namespace (Istio
@@ -23,7 +23,7 @@ func seen[S proto.Message](v *View, all []snapshot.Config[S], usable func(S) boo
 	var out []*snapshot.Config[S]
 	for i := range all {
 		if v.reads(&all[i].Meta) && usable(all[i].Spec) {
-			out = append(out, &snapshot.Config[S]{Meta: all[i].Meta, Spec: known(v.Version, all[i].Spec)})
+			out = append(out, &snapshot.Config[S]{Meta: all[i].Meta, Spec: apifields.Known(v.Version, all[i].Spec)})
 		}
 	}
 	slices.SortStableFunc(out, func(a, b *snapshot.Config[S]) int { return byCreation(&a.Meta, &b.Meta) })
@@ -61,7 +61,7 @@ func (v *View) configs(snap *snapshot.Snapshot) {
 	for i := range snap.EnvoyFilters {
 		filter := snap.EnvoyFilters[i]
 		if v.reads(&filter.Meta) && filter.Spec != nil {
-			filter.Spec = known(v.Version, filter.Spec)
+			filter.Spec = apifields.Known(v.Version, filter.Spec)
 			v.EnvoyFilters = append(v.EnvoyFilters, &filter)
 		}
 	}

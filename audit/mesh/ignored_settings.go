@@ -11,6 +11,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/apifields"
 )
 
 // IgnoredSettings returns the fields of the mesh configuration and of meshNetworks that this version of istiod does not have.
@@ -42,10 +43,10 @@ func (v *View) noteNewerFields(t configText) {
 		return
 	}
 	start := len(v.ignoredSettings)
-	walkNewer(v.Version, own.ProtoReflect(), func(_ protoreflect.Message, field protoreflect.FieldDescriptor) {
+	apifields.WalkNewer(v.Version, own.ProtoReflect(), func(_ protoreflect.Message, field protoreflect.FieldDescriptor) {
 		if name := field.JSONName(); strings.Contains(t.text, name) { // otherwise it is one of the defaults
 			v.ignoredSettings = append(v.ignoredSettings, result.Cause{Object: t.ref(name), Field: name, Text: fmt.Sprintf(
-				"This field requires Istio 1.%d, and istiod has version %s.", fieldsSince[field.FullName()], v.Version)})
+				"This field requires Istio 1.%d, and istiod has version %s.", apifields.Since(field), v.Version)})
 		}
 	})
 	slices.SortFunc(v.ignoredSettings[start:], func(a, b result.Cause) int { return strings.Compare(a.Field, b.Field) })

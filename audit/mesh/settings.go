@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/validation"
+	"github.com/mesh-audit/mesh-audit/internal/model/apifields"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/yamltext"
 )
@@ -32,7 +33,7 @@ func (v *View) settings(snap *snapshot.Snapshot, g *gaps) {
 			v.readNetworks(configText{"meshNetworks", text, source.Ref(), source.NetworksLine, keptConfig}, g)
 		}
 	}
-	v.Config = known(v.Version, v.Config)
+	v.Config = apifields.Known(v.Version, v.Config)
 	v.RootNamespace = v.Config.GetRootNamespace()
 }
 
@@ -109,7 +110,7 @@ func (v *View) applyConfig(t configText, g *gaps) {
 	v.noteUnknownFields(t, unknown, g)
 	v.noteNewerFields(t)
 	if len(refused) == 0 {
-		refused = validation.MeshConfig(known(v.Version, cfg))
+		refused = validation.MeshConfig(apifields.Known(v.Version, cfg))
 	}
 	if mode := cfg.GetOutboundTrafficPolicy().GetMode(); !v.Behaviours.DynamicDNSModeKnown &&
 		mode == meshconfig.MeshConfig_OutboundTrafficPolicy_ALLOW_ANY_DYNAMIC_DNS {

@@ -6,12 +6,12 @@ import (
 	"strconv"
 	"strings"
 
-	networking "istio.io/api/networking/v1alpha3"
-
 	"google.golang.org/protobuf/proto"
+	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/gatewayapi"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/apifields"
 )
 
 // meshGateway is the gateway name of sidecars.
@@ -48,7 +48,7 @@ func (v *View) virtualServices(snap *snapshot.Snapshot) {
 
 // resolved copies a VirtualService with full names and its effective exportTo.
 func (v *View) resolved(written *snapshot.Config[*networking.VirtualService]) *VirtualService {
-	spec := proto.CloneOf(known(v.Version, written.Spec))
+	spec := proto.CloneOf(apifields.Known(v.Version, written.Spec))
 	r := nameResolver{namespace: written.Namespace, domain: v.Domain}
 	r.hosts(spec.Hosts)
 	r.gateways(spec.Gateways)

@@ -62,12 +62,6 @@ func hasSpec(pod, template *snapshot.Pod) bool {
 		maps.Equal(userAnnotations(pod), userAnnotations(template))
 }
 
-// injectedLabels are added to a pod with its sidecar.
-var injectedLabels = []string{
-	"security.istio.io/tlsMode", "service.istio.io/canonical-name", "service.istio.io/canonical-revision",
-	"networking.istio.io/tunnel", "topology.istio.io/network",
-}
-
 // userAnnotations omits what the injector and the CNI plugin add (Istio's injection-template.yaml).
 func userAnnotations(pod *snapshot.Pod) map[string]string {
 	const traffic = "traffic.sidecar.istio.io/"

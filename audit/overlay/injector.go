@@ -11,16 +11,16 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/proxyconfig"
 	"github.com/mesh-audit/mesh-audit/internal/model/revisions"
 )
-
-const proxyConfigVariable = "PROXY_CONFIG"
 
 // injector predicts the proxies that the replacements of one cluster's pods get.
 type injector struct {
 	*revisions.Index
 	cluster   *laying
 	overrides snapshot.Overrides
+	configs   proxyconfig.Comparer
 
 	// The istiods of a remote cluster run elsewhere, but its Namespaces and network are its own.
 	ofPrimary, ofCluster func() *complete.Enrollment
@@ -69,19 +69,49 @@ func (x *injector) awaitsMove(pod *snapshot.Pod) bool {
 
 // isOutdated reports whether a running pod has another proxy than its replacement would, because of an earlier change.
 func (x *injector) isOutdated(pod *snapshot.Pod) bool {
-	if pod.Assumed {
-		return false
-	}
-	if x.predatesInjectionLabels(pod) {
-		return true
-	}
-	if pod.Proxy == nil || x.awaitsMove(pod) {
-		return pod.Proxy != nil
+	runsOtherRevision := !pod.Assumed && pod.Proxy != nil && x.awaitsMove(pod)
+	return runsOtherRevision || len(x.pendingSettings(pod)) > 0
+}
+
+// The differences between two proxies that are not in their environments.
+const (
+	injectionSetting = "sidecar injection"
+	versionSetting   = "proxy version"
+	nativeSetting    = "ENABLE_NATIVE_SIDECARS"
+)
+
+// pendingSettings names the settings that a running pod gets with its next restart, unless that moves it to another revision.
+func (x *injector) pendingSettings(pod *snapshot.Pod) []string {
+	switch {
+	case pod.Assumed:
+		return nil
+	case x.predatesInjectionLabels(pod):
+		return []string{injectionSetting}
+	case pod.Proxy == nil || x.awaitsMove(pod):
+		return nil
 	}
 	revision := x.Serving(pod)
-	replacement := x.reinjected(*pod, revision, revision).Proxy
-	hasComparableSettings := x.HasProxySettings(revision) && valueOf(pod.Proxy.Env, proxyConfigVariable) != ""
-	return replacement.Image != pod.Proxy.Image || hasComparableSettings && !sameProxy(replacement, pod.Proxy)
+	names := x.differences(pod.Proxy, x.reinjected(*pod, revision, revision).Proxy)
+	hasComparableSettings := x.HasProxySettings(revision) && valueOf(pod.Proxy.Env, proxyconfig.Variable) != ""
+	return slices.DeleteFunc(names, func(name string) bool { return !hasComparableSettings && name != versionSetting })
+}
+
+// differences names the settings in which two proxies differ. Either can be nil.
+func (x *injector) differences(a, b *snapshot.ProxyContainer) []string {
+	if sameProxy(a, b) {
+		return nil
+	}
+	if a == nil || b == nil {
+		return []string{injectionSetting}
+	}
+	names := x.configs.Differences(a.Env, b.Env)
+	if a.Native != b.Native {
+		names = append(names, nativeSetting)
+	}
+	if a.Image != b.Image {
+		names = append(names, versionSetting)
+	}
+	return names
 }
 
 // predatesInjectionLabels reports whether a restart would add or remove a pod's sidecar.
@@ -104,12 +134,7 @@ func (x *injector) namespaceOf(pod *snapshot.Pod) *snapshot.Namespace {
 	return ns
 }
 
-func valueOf(env []snapshot.EnvVar, name string) string {
-	if i := slices.IndexFunc(env, func(v snapshot.EnvVar) bool { return v.Name == name }); i >= 0 {
-		return env[i].Value
-	}
-	return ""
-}
+func valueOf(env []snapshot.EnvVar, name string) string { return proxyconfig.Lookup(env, name).Value }
 
 // withEdits applies the difference between two predicted environments to a pod's own. The pod keeps the settings that
 // the predictions lack, because the input lacks their source.
@@ -117,15 +142,15 @@ func withEdits(own, before, after []snapshot.EnvVar) []snapshot.EnvVar {
 	isEdited := func(v snapshot.EnvVar) bool { return valueOf(before, v.Name) != valueOf(after, v.Name) }
 	env := slices.DeleteFunc(slices.Clone(own), isEdited)
 	for _, v := range after {
-		if isEdited(v) && v.Name != proxyConfigVariable {
+		if isEdited(v) && v.Name != proxyconfig.Variable {
 			env = append(env, v)
 		}
 	}
-	config := snapshot.EnvVar{Name: proxyConfigVariable}
+	config := snapshot.EnvVar{Name: proxyconfig.Variable}
 	if !isEdited(config) {
 		return env
 	}
-	configIn := func(env []snapshot.EnvVar) []byte { return []byte(cmp.Or(valueOf(env, proxyConfigVariable), "{}")) }
+	configIn := func(env []snapshot.EnvVar) []byte { return []byte(cmp.Or(valueOf(env, proxyconfig.Variable), "{}")) }
 	patch, _ := jsonpatch.CreateMergePatch(configIn(before), configIn(after)) // both were encoded from maps
 	merged, err := jsonpatch.MergePatch(configIn(own), patch)
 	if err != nil { // the pod's own value is YAML

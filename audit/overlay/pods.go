@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/uninject"
 )
 
 const deploymentConfigLabel = "deploymentconfig"
@@ -82,7 +83,7 @@ func (l *laying) applyPod(pod *corev1.Pod) {
 	before := l.pod(key)
 	if before != nil && pod.Status.PodIP == "" && len(pod.Status.PodIPs) == 0 {
 		if hasSpec(before, snapshot.TemplateOf(&corev1.PodTemplateSpec{ObjectMeta: pod.ObjectMeta, Spec: pod.Spec})) {
-			pod.Labels = withKeysOf(pod.Labels, before.Labels, injectedLabels...)
+			pod.Labels = withKeysOf(pod.Labels, before.Labels, uninject.InjectedLabels...)
 			pod.Status = restoreStatus(before)
 			l.keptPods[key] = true
 		} else if len(before.IPs) > 0 {

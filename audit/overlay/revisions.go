@@ -22,6 +22,11 @@ type Revisions struct {
 	// The resources that only the base has. Custom resources are separate, because their kinds can have the names of others.
 	removed, removedCustom []snapshot.Key
 	baseSecretSources      []snapshot.SecretSource
+
+	headTemplates map[snapshot.Key]int64 // their digests before Apply merges the cluster's fields into them
+
+	// The replica counts that the base specifies in its workloads and in its autoscalers.
+	replicas, minReplicas map[snapshot.Key]int
 }
 
 // CompareRevisions returns the Options.Revisions for applying either base or head. Call it before Apply modifies them.
@@ -33,6 +38,9 @@ func CompareRevisions(base, head *load.Result, overrides snapshot.Overrides) *Re
 	r.removed = missingFrom(KeysOf(head), KeysOf(base))
 	r.removedCustom = missingFrom(head.CustomResources, base.CustomResources)
 	r.baseSecretSources = base.SecretSources
+	r.headTemplates = Written(head)
+	r.replicas = writtenReplicas(base)
+	r.minReplicas = autoscaled(base.Objects)
 	r.markRepeatedJobs(Written(base))
 	after := generatedBy(head, overrides)
 	for key, old := range generatedBy(base, overrides) {
@@ -44,6 +52,25 @@ func CompareRevisions(base, head *load.Result, overrides snapshot.Overrides) *Re
 		}
 	}
 	return r
+}
+
+func writtenReplicas(files *load.Result) map[snapshot.Key]int {
+	counts := map[snapshot.Key]int{}
+	for _, o := range files.Objects {
+		if _, replicas := templateOf(o); replicas != nil && *replicas != nil {
+			counts[keyOf(o)] = int(**replicas)
+		}
+	}
+	return counts
+}
+
+// baseReplicas returns the number of pods that the base revision gives a workload with some running pods.
+func (r *Revisions) baseReplicas(workload snapshot.Key, running int) int {
+	count, isWritten := r.replicas[workload]
+	if !isWritten {
+		count = running
+	}
+	return max(count, r.minReplicas[workload])
 }
 
 // markRepeatedJobs finds the Jobs that a deployment creates again: hooks, and those with another template.

@@ -7,12 +7,22 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 	"github.com/mesh-audit/mesh-audit/internal/load/idle"
 )
+
+// repairsZtunnel reports whether a request needed a ztunnel that istiod rejected, and now accepts. No client can lose that request.
+func (c *classifier) repairsZtunnel(before *reach.Summary) bool {
+	isAlwaysUnknown := reach.CompareShares(before.Shares[dataplane.Unknown], 1) == 0
+	wasRejected := isAlwaysUnknown && before.Worst.Outcome.Reason == dataplane.AmbientMode
+	rejects := func(v *mesh.View) bool { return v.Ambient == nil && len(v.Ztunnels) > 0 }
+	return wasRejected && slices.ContainsFunc(c.Networks[reach.Base].Mesh.Views, rejects) &&
+		!slices.ContainsFunc(c.Networks[reach.Head].Mesh.Views, rejects)
+}
 
 // skipEquivalentAmbientRouting ignores a request that reaches the same servers as before. Envoy and ztunnel describe the
 // same path differently: ztunnel has no subsets, and passes a ServiceEntry without an address through.

@@ -28,11 +28,12 @@ var unknownPodCodes = []result.GapCode{"policy-pods-missing", "policy-ports", "p
 // relaxWiderPolicies limits the gap for a policy edit that cannot deny a request to the checks of access.
 // The gap keeps its code and facts, on which acceptance files depend.
 func (c *Comparison) relaxWiderPolicies() {
+	settingsAlter := placeholder.SettingsAlter(c.Base.Mesh, c.Head.Mesh)
 	for i := range c.Diff.Gaps {
 		gap := &c.Diff.Gaps[i]
 		isCandidate := gap.Object.Kind == "AuthorizationPolicy" && slices.Contains(unknownPodCodes, gap.Code)
 		isEdited := slices.ContainsFunc(c.edits, func(edit result.Input) bool { return keyOf(edit.Ref()) == keyOf(gap.Object) })
-		if isCandidate && isEdited && c.onlyAllowsMore(keyOf(gap.Object)) {
+		if isCandidate && isEdited && c.onlyAllowsMore(keyOf(gap.Object), settingsAlter) {
 			gap.Blocks = result.BlocksAccess
 			*gap = effect.Problem("the edit can only allow more requests, but the input does not show which.").
 				Next(unseen.SupplyWorkloads).Describe(*gap)
@@ -41,7 +42,7 @@ func (c *Comparison) relaxWiderPolicies() {
 }
 
 // onlyAllowsMore reports whether the edit of a policy denies no new request under any control plane, whatever its pods are.
-func (c *Comparison) onlyAllowsMore(policy snapshot.Key) bool {
+func (c *Comparison) onlyAllowsMore(policy snapshot.Key, settingsAlter func(snapshot.Key) bool) bool {
 	isEnforced := func(view *mesh.View) bool { return enforcedPolicy(view, policy) != nil }
 	if !slices.ContainsFunc(slices.Concat(c.Base.Mesh.Views, c.Head.Mesh.Views), isEnforced) {
 		return false
@@ -49,7 +50,7 @@ func (c *Comparison) onlyAllowsMore(policy snapshot.Key) bool {
 	isWider := slices.EqualFunc(c.Base.Mesh.Views, c.Head.Mesh.Views, func(base, head *mesh.View) bool {
 		return base.Revision == head.Revision && base.RootNamespace == head.RootNamespace && deniesNothingNew(base, head, policy)
 	})
-	return isWider && !placeholder.SettingsAlter(c.Base.Mesh, c.Head.Mesh, policy)
+	return isWider && !settingsAlter(policy)
 }
 
 // deniesNothingNew follows Istio's order: a request must match no DENY rule and, if its pod has any ALLOW policy, one ALLOW rule.

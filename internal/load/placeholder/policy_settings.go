@@ -3,6 +3,7 @@ package placeholder
 import (
 	"slices"
 	"strings"
+	"sync"
 
 	"google.golang.org/protobuf/proto"
 	meshconfig "istio.io/api/mesh/v1alpha1"
@@ -20,18 +21,14 @@ import (
 type configChange struct{ before, after *meshconfig.MeshConfig }
 
 // configChanges covers the proxies that stay on each revision, and those that move to another one.
-func configChanges(change revisionmodel.Change, base, head []*mesh.View) (changes []configChange) {
-	var moves []revisionmodel.Move
-	if len(base)+len(head) > 2 {
-		moves = change.Moves()
-	}
+func configChanges(moves sets.Set[revisionmodel.Move], base, head []*mesh.View) (changes []configChange) {
 	has := func(views []*mesh.View, view *mesh.View) bool {
 		return slices.ContainsFunc(views, func(other *mesh.View) bool { return other.Revision == view.Revision })
 	}
 	for _, from := range base {
 		for _, to := range head {
 			isReplaced := !has(head, from) && !has(base, to)
-			if from.Revision == to.Revision || isReplaced || slices.Contains(moves, revisionmodel.Move{From: from.Revision, To: to.Revision}) {
+			if from.Revision == to.Revision || isReplaced || moves.Has(revisionmodel.Move{From: from.Revision, To: to.Revision}) {
 				changes = append(changes, configChange{from.Config, to.Config})
 			}
 		}
@@ -39,11 +36,19 @@ func configChanges(change revisionmodel.Change, base, head []*mesh.View) (change
 	return changes
 }
 
-// SettingsAlter reports whether the mesh settings of a change can make an AuthorizationPolicy of the head deny more requests.
-func SettingsAlter(base, head *mesh.Mesh, key snapshot.Key) bool {
-	row := snapshot.Find(head.Snapshot.AuthorizationPolicies, key)
-	changes := configChanges(revisionmodel.Change{Base: base.Snapshot, Head: head.Snapshot}, base.Views, head.Views)
-	return row != nil && emptyIndex(&load.Result{}).changedSetting(changes, &policy{ref: row.Ref(), spec: row.Spec}) != ""
+// SettingsAlter returns a test of whether the mesh settings of a change can make an AuthorizationPolicy of the head deny more requests.
+func SettingsAlter(base, head *mesh.Mesh) func(snapshot.Key) bool {
+	changes := sync.OnceValue(func() []configChange {
+		var moves sets.Set[revisionmodel.Move]
+		if len(base.Views)+len(head.Views) > 2 {
+			moves = revisionmodel.Change{Base: base.Snapshot, Head: head.Snapshot}.Compare().Moves
+		}
+		return configChanges(moves, base.Views, head.Views)
+	})
+	return func(key snapshot.Key) bool {
+		row := snapshot.Find(head.Snapshot.AuthorizationPolicies, key)
+		return row != nil && emptyIndex(&load.Result{}).changedSetting(changes(), &policy{ref: row.Ref(), spec: row.Spec}) != ""
+	}
 }
 
 // changedSetting names a mesh setting whose edit can make an AuthorizationPolicy deny more requests. It returns "" if there is none.

@@ -9,7 +9,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
-	revisionmodel "github.com/mesh-audit/mesh-audit/internal/model/revisions"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/injection"
 	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
@@ -52,7 +51,7 @@ func (r revisions) uncheckedGaps(mode Injection, clients sets.Set[string], known
 		}
 	}
 	settings := sets.New[string]()
-	changes := configChanges(revisionmodel.Change{Base: base.snap, Head: head.snap}, base.control.views, head.control.views)
+	changes := configChanges(head.moves, base.control.views, head.control.views)
 	for _, p := range slices.Concat(head.policies, head.gatewayPolicies) {
 		setting := base.changedSetting(changes, &p)
 		if setting == "" || settings.Has(setting) {

@@ -79,8 +79,7 @@ func (c *comparison) subjectOf(pod *snapshot.Pod) result.Ref {
 	return subject
 }
 
-func (c *comparison) moveGaps() (gaps []result.Gap) {
-	moves := c.moves()
+func (c *comparison) moveGaps(moves map[Move]result.Ref) (gaps []result.Gap) {
 	isReported := map[string]bool{}
 	for _, m := range slices.SortedFunc(maps.Keys(moves), compareMoves) {
 		if gap, found := c.moveGap(m, moves[m]); found && !isReported[m.To] {

@@ -134,7 +134,7 @@ func TestGaps(t *testing.T) {
 				edit(change.Head)
 			}
 			var got []result.GapCode
-			for _, gap := range change.Gaps() {
+			for _, gap := range change.Compare().Gaps {
 				got = append(got, gap.Code)
 			}
 			if !slices.Equal(got, c.want) {

@@ -28,6 +28,21 @@ func Pod(pod, template *snapshot.Pod) {
 	}
 }
 
+// InjectedLabels are the labels that the injector can add to a pod.
+var InjectedLabels = []string{
+	"security.istio.io/tlsMode", "service.istio.io/canonical-name", "service.istio.io/canonical-revision",
+	"networking.istio.io/tunnel", "topology.istio.io/network",
+}
+
+// Labels returns the labels with which a pod reaches the injector. If the template is nil, they are assumed to be the pod's own.
+func Labels(pod, template *snapshot.Pod) map[string]string {
+	if template == nil {
+		return pod.Labels
+	}
+	isWritten := func(key string) bool { return template.Labels[key] != "" }
+	return without(pod.Labels, slices.DeleteFunc(slices.Clone(InjectedLabels), isWritten)...)
+}
+
 func without(m map[string]string, keys ...string) map[string]string {
 	out := map[string]string{}
 	maps.Copy(out, m)

@@ -1,4 +1,5 @@
-package mesh
+// Package apifields knows the Istio version that added each field of Istio's API.
+package apifields
 
 import (
 	"sync"
@@ -95,20 +96,28 @@ func byField(minors map[int][]protoreflect.FullName) map[protoreflect.FullName]i
 	return out
 }
 
-// known is m as an istiod of version v reads it: m itself, or a copy without the
+// Version is the version of an istiod.
+type Version interface {
+	AtLeast(major, minor, patch int) bool
+}
+
+// Since returns the minor version that added a field, or 0 if all supported versions have it.
+func Since(field protoreflect.FieldDescriptor) int { return fieldsSince[field.FullName()] }
+
+// Known is m as an istiod of version v reads it: m itself, or a copy without the
 // fields that are newer than v.
-func known[M proto.Message](v Version, m M) M {
-	if !walkNewer(v, m.ProtoReflect(), nil) {
+func Known[M proto.Message](v Version, m M) M {
+	if !WalkNewer(v, m.ProtoReflect(), nil) {
 		return m
 	}
 	out := proto.CloneOf(m)
-	walkNewer(v, out.ProtoReflect(), protoreflect.Message.Clear)
+	WalkNewer(v, out.ProtoReflect(), protoreflect.Message.Clear)
 	return out
 }
 
-// walkNewer reports whether any field of m is newer than v, and calls act, if
+// WalkNewer reports whether any field of m is newer than v, and calls act, if
 // there is one, for each.
-func walkNewer(v Version, m protoreflect.Message, act func(protoreflect.Message, protoreflect.FieldDescriptor)) bool {
+func WalkNewer(v Version, m protoreflect.Message, act func(protoreflect.Message, protoreflect.FieldDescriptor)) bool {
 	if v.AtLeast(1, newestFieldIn(m.Descriptor()), 0) {
 		return false
 	}
@@ -122,7 +131,7 @@ func walkNewer(v Version, m protoreflect.Message, act func(protoreflect.Message,
 			return act != nil
 		}
 		eachMessage(field, value, func(inner protoreflect.Message) {
-			found = walkNewer(v, inner, act) || found
+			found = WalkNewer(v, inner, act) || found
 		})
 		return act != nil || !found
 	})

@@ -1,14 +1,16 @@
-package mesh
+package apifields
 
 import (
 	"testing"
-
-	networking "istio.io/api/networking/v1alpha3"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+	_ "istio.io/api/mesh/v1alpha1"
+	networking "istio.io/api/networking/v1alpha3"
+	_ "istio.io/api/security/v1beta1"
+	_ "istio.io/api/telemetry/v1alpha1"
 )
 
 // A field that the table misspells would never be dropped.
@@ -20,6 +22,10 @@ func TestFieldsSinceExist(t *testing.T) {
 		}
 	}
 }
+
+type minorVersion int
+
+func (v minorVersion) AtLeast(_, minor, _ int) bool { return int(v) >= minor }
 
 func TestKnown(t *testing.T) {
 	rule := &networking.DestinationRule{
@@ -33,16 +39,15 @@ func TestKnown(t *testing.T) {
 	}
 	whole := proto.CloneOf(rule)
 	for _, c := range []struct {
-		version string
+		version minorVersion
 		budget  bool
 		zone    bool
-	}{{"1.24.6", false, false}, {"1.27.0", true, false}, {"1.30.3", true, false}, {"1.31.0", true, true}} {
-		v, _ := ParseVersion(c.version)
-		got := known(v, rule)
+	}{{24, false, false}, {27, true, false}, {30, true, false}, {31, true, true}} {
+		got := Known(c.version, rule)
 		budget := got.GetTrafficPolicy().GetRetryBudget() != nil
 		zone := got.GetSubsets()[0].GetTrafficPolicy().GetLoadBalancer().GetZoneAwareLbSetting() != nil
 		if budget != c.budget || zone != c.zone {
-			t.Errorf("%s: retryBudget %t, zoneAwareLbSetting %t; want %t, %t", c.version, budget, zone, c.budget, c.zone)
+			t.Errorf("1.%d: retryBudget %t, zoneAwareLbSetting %t; want %t, %t", c.version, budget, zone, c.budget, c.zone)
 		}
 	}
 	if !proto.Equal(rule, whole) {

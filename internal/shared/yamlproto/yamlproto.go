@@ -1,4 +1,5 @@
-package mesh
+// Package yamlproto applies YAML to a protobuf message as Istio does.
+package yamlproto
 
 import (
 	"encoding/json"
@@ -17,9 +18,9 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/validation"
 )
 
-// yamlObject reads a text that holds one object; an empty text holds an empty
+// Object reads a text that holds one object; an empty text holds an empty
 // one.
-func yamlObject(text string) (raw map[string]any, refused []validation.Problem) {
+func Object(text string) (raw map[string]any, refused []validation.Problem) {
 	raw = map[string]any{}
 	if text == "" {
 		return raw, nil
@@ -31,12 +32,23 @@ func yamlObject(text string) (raw map[string]any, refused []validation.Problem) 
 	return raw, nil
 }
 
-// applyObject sets the fields that raw names on msg. A field that is named is
+// TakeObject takes a field that holds an object, or nothing, out of raw.
+func TakeObject(raw map[string]any, name string) (object map[string]any, refused []validation.Problem) {
+	value := raw[name]
+	delete(raw, name)
+	object, isObject := value.(map[string]any)
+	if value != nil && !isObject {
+		refused = []validation.Problem{{Field: name, Text: jsonText(value) + " has the wrong type"}}
+	}
+	return object, refused
+}
+
+// Apply sets the fields that raw names on msg. A field that is named is
 // replaced as a whole, null leaves it alone (Istio pkg/util/protomarshal
 // ApplyYAML). The paths of fields that the message does not have are returned
 // sorted, each after at, and otherwise left out, as istiod leaves them out. If a
 // value is refused, msg stays as it was.
-func applyObject(raw map[string]any, msg proto.Message, at string) (unknown []string, refused []validation.Problem) {
+func Apply(raw map[string]any, msg proto.Message, at string) (unknown []string, refused []validation.Problem) {
 	target := msg.ProtoReflect()
 	known, unknown := knownFields(target.Descriptor(), raw, at)
 	sort.Strings(unknown)

@@ -1,0 +1,191 @@
+package plugin_test
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/mesh-audit/mesh-audit/plugin"
+)
+
+const namesDNSCapture = `Next: Correct the earlier change to ISTIO_META_DNS_CAPTURE, which`
+
+// beforeLossOfDNS returns a cluster whose pods need DNS proxying, which the mesh configuration no longer enables.
+func beforeLossOfDNS() []string {
+	return withPodsOf(withDatabases.with(func(m *upgradeMesh) { m.proxyMetadata = "" }), withDatabases)
+}
+
+// editedWeb writes the workload web of a cluster.
+func editedWeb(t *testing.T, cluster []string, pairs ...string) string {
+	t.Helper()
+	return writeMesh(t, replaced(matching(slices.Clone(cluster), "metadata: {name: web,"), pairs...))
+}
+
+// Each case has the PROXY_CONFIG that istiod 1.31 injects. TestInjection in e2e checks such cases with the injector itself.
+func TestInjectedPodIsCurrent(t *testing.T) {
+	for name, c := range map[string]struct{ defaults, resource, annotation, injected, variables string }{
+		"hidden variable": {annotation: `proxyMetadata: {EXIT_ON_ZERO_ACTIVE_CONNECTIONS: "true"}`},
+		"duration":        {defaults: "terminationDrainDuration: 1m,", injected: `"terminationDrainDuration": "60s",`},
+		"default value":   {defaults: "drainDuration: 1m,", annotation: "drain_duration: 45s"},
+		"unknown field":   {defaults: "futureField: 1,"},
+		"image":           {resource: "image: {imageType: debug}", injected: `"image": {"imageType": "debug"},`},
+		"zero value":      {defaults: "extraStatTags: [a],", annotation: "extraStatTags: []", injected: `"extraStatTags": ["a"],`},
+		"injected label":  {resource: "selector: {matchLabels: {service.istio.io/canonical-name: web}}, concurrency: 3"},
+		"headers": {
+			defaults: "proxyHeaders: {metadataExchangeHeaders: {mode: IN_MESH}},", annotation: "proxyHeaders: {server: {disabled: true}}",
+			injected: `"proxyHeaders": {"server": {"disabled": true}},`,
+		},
+		"mesh ID": {defaults: "meshId: shop,", injected: `"meshId": "shop",`, variables: "{name: ISTIO_META_MESH_ID, value: cluster.local},"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cluster := replaced(withDatabases.cluster(), "defaultConfig: {", "defaultConfig: {"+c.defaults,
+				"annotations: {", "annotations: {proxy.istio.io/config: '{"+c.annotation+"}', ",
+				"{name: PROXY_CONFIG, value: '{", c.variables+"{name: PROXY_CONFIG, value: '{"+c.injected)
+			cluster = append(cluster, strings.Replace(shopProxyConfig(""), "environmentVariables: {}", c.resource, 1))
+			image := editedWeb(t, cluster, "image: app", "image: app2")
+			if d := upgradeReport(t, plugin.ExitOK, "--base", writeMesh(t, cluster), "-f", image); len(d.Inputs) > 0 {
+				t.Errorf("the pod counts as outdated: %+v", d.Gaps)
+			}
+		})
+	}
+}
+
+// The stored forms follow Kubernetes pkg/apis/core/v1/defaults.go.
+func TestStoredDefaultsRestartNothing(t *testing.T) {
+	const app = "containers: [{name: app,"
+	volume := func(source string) string { return "volumes: [{name: data, " + source + "}], " + app }
+	for i, forms := range [][2]string{
+		{app + " readinessProbe: {grpc: {port: 8080}},", app + ` readinessProbe: {grpc: {port: 8080, service: ""}},`},
+		{app + " resources: {requests: {memory: 0.1Gi}},", app + " resources: {requests: {memory: 107374182400m}},"},
+		{volume(""), volume("emptyDir: {}")},
+		{volume("image: {reference: data}"), volume("image: {reference: data, pullPolicy: Always}")},
+		{volume("iscsi: {lun: 0}"), volume("iscsi: {lun: 0, iscsiInterface: default}")},
+		{volume("azureDisk: {}"), volume("azureDisk: {cachingMode: ReadWrite, kind: Shared, fsType: ext4, readOnly: false}")},
+		{volume("ephemeral: {volumeClaimTemplate: {}}"), volume("ephemeral: {volumeClaimTemplate: {spec: {volumeMode: Filesystem}}}")},
+	} {
+		t.Run(strconv.Itoa(i), func(t *testing.T) {
+			stored := writeMesh(t, replaced(beforeLossOfDNS(), app, forms[1]))
+			expectVerdict(t, plugin.ExitOK, "^No difference", "--base", stored, "-f", editedWeb(t, beforeLossOfDNS(), app, forms[0]))
+		})
+	}
+}
+
+func TestDriftWithServiceAccountAliasRestartsNothing(t *testing.T) {
+	const app = "containers: [{name: app,"
+	stored := writeMesh(t, replaced(beforeLossOfDNS(), app, "serviceAccount: app, serviceAccountName: app, "+app))
+	drifted := editedWeb(t, beforeLossOfDNS(), app, "serviceAccount: app, "+app, "image: app", "image: app2")
+	expectVerdict(t, plugin.ExitOK, "^No difference", "--on", stored, "--base", drifted, "--head", drifted)
+}
+
+func TestFilterRestartsOnlyPodsThatItDistinguishes(t *testing.T) {
+	const byVersion, byDNS = `proxyVersion: '^1\.3'`, `metadata: {DNS_CAPTURE: "true"}`
+	beforeMove := awaitingMove.with(func(m *upgradeMesh) { m.meshConfig = registryOnly }).cluster()
+	otherRoot := replaced(beforeLossOfDNS(), "{defaultConfig:", "{rootNamespace: config, defaultConfig:")
+	for name, c := range map[string]struct {
+		cluster                []string
+		namespace, spec, match string
+		want                   int
+	}{
+		"same version":      {beforeLossOfDNS(), "istio-system", "", byVersion, plugin.ExitOK},
+		"pending metadata":  {beforeLossOfDNS(), "istio-system", "", byDNS, plugin.ExitYes},
+		"other namespace":   {beforeLossOfDNS(), "batch", "", byDNS, plugin.ExitOK},
+		"other pods":        {beforeLossOfDNS(), "shop", "workloadSelector: {labels: {app: search}},", byDNS, plugin.ExitOK},
+		"custom root":       {otherRoot, "config", "", byDNS, plugin.ExitYes},
+		"outside the root":  {otherRoot, "istio-system", "", byDNS, plugin.ExitOK},
+		"both versions":     {beforeMove, "shop", "", byVersion, plugin.ExitOK},
+		"only next version": {beforeMove, "shop", "", `proxyVersion: '^1\.31'`, plugin.ExitYes},
+	} {
+		t.Run(name, func(t *testing.T) {
+			filter := fmt.Sprintf(`{apiVersion: networking.istio.io/v1alpha3, kind: EnvoyFilter, metadata: {name: buffers, namespace: %s},
+  spec: {%s configPatches: [{applyTo: CLUSTER, match: {proxy: {%s}},
+    patch: {operation: MERGE, value: {per_connection_buffer_limit_bytes: 32768}}}]}}`, c.namespace, c.spec, c.match)
+			upgradeReport(t, c.want, "--base", writeMesh(t, c.cluster), "-f", writeMesh(t, []string{filter}))
+		})
+	}
+}
+
+func TestNextStepNamesPendingSetting(t *testing.T) {
+	for _, kind := range []string{"Deployment", "StatefulSet", "DaemonSet"} {
+		t.Run(kind, func(t *testing.T) {
+			cluster := beforeLossOfDNS()
+			if kind != "Deployment" {
+				cluster = replaced(cluster, "Deployment, metadata: {name: web", kind+", metadata: {name: web",
+					"ReplicaSet, name: web-abc", kind+", name: web", "web-abc-1", "web-0")
+			}
+			on, image := writeMesh(t, cluster), editedWeb(t, cluster, "image: app", "image: app2")
+			pattern := "Cause: " + kind + " shop/web.*" + namesDNSCapture
+			expectVerdict(t, plugin.ExitYes, pattern, "--base", on, "-f", image)
+			expectVerdict(t, plugin.ExitYes, pattern, "--on", on, "--base", editedWeb(t, cluster), "--head", image)
+			expectVerdict(t, plugin.ExitYes, pattern, "--on", on, "--base", editedWeb(t, cluster, "8080", "8081"),
+				"--head", editedWeb(t, cluster, "8080", "8081", "image: app", "image: app2"))
+			expectVerdict(t, plugin.ExitYes, "Also check the earlier change to ISTIO_META_DNS_CAPTURE",
+				"--base", on, "-f", editedWeb(t, cluster, "8080", "8081"))
+		})
+	}
+}
+
+func TestAddedReplicasGetPendingProxy(t *testing.T) {
+	cluster := beforeLossOfDNS()
+	on := writeMesh(t, cluster)
+	web := func(replicas, port string) string {
+		return editedWeb(t, cluster, "spec: {selector", "spec: {replicas: "+replicas+", selector", "8080", port)
+	}
+	for _, port := range []string{"8080", "8081"} { // the second template has drifted from the cluster
+		expectVerdict(t, plugin.ExitYes, namesDNSCapture, "--on", on, "--base", web("1", port), "--head", web("3", port))
+		expectVerdict(t, plugin.ExitYes, namesDNSCapture, "--on", on, "--base", web("2", port), "--head", web("3", port))
+		upgradeReport(t, plugin.ExitOK, "--on", on, "--base", web("3", port), "--head", web("2", port))
+	}
+}
+
+func TestMistypedSailLabel(t *testing.T) {
+	labeled := func(version string) string {
+		manifests := upgradeMesh{namespaceLabel: "istio.io/rev: default-" + version}.manifests()
+		return writeMesh(t, append(manifests, sailInstallation("v1.30.3", "")...))
+	}
+	upgradeReport(t, plugin.ExitOK, labeled("v1-29-6"), labeled("v1-30-3"))
+	for _, typo := range []string{"v1.30.3", "v1-30-2"} {
+		expectVerdict(t, noVerdict, typo, labeled("v1-29-6"), labeled(typo))
+		upgradeReport(t, plugin.ExitOK, labeled(typo), labeled("v1-30-3"))
+	}
+}
+
+// ztunnelOn returns a ztunnel that connects to a Service of istiod.
+func ztunnelOn(service string) string {
+	return `{apiVersion: apps/v1, kind: DaemonSet, metadata: {name: ztunnel, namespace: istio-system},
+  spec: {selector: {matchLabels: {app: ztunnel}}, template: {metadata: {labels: {app: ztunnel, sidecar.istio.io/inject: "false"}},
+    spec: {containers: [{name: istio-proxy, image: "istio/ztunnel:1.30.3", args: [proxy, ztunnel],
+      env: [{name: XDS_ADDRESS, value: "` + service + `.istio-system.svc:15012"}]}]}}}}`
+}
+
+func TestSidecarAwaitsAmbientMode(t *testing.T) {
+	labeled := func(label string) string {
+		cluster := onNewRevision.with(func(m *upgradeMesh) { m.namespaceLabel = label }).cluster()
+		cluster = append(cluster, ztunnelOn("istiod-new"))
+		return writeMesh(t, replaced(cluster, `AMBIENT, value: "false"`, `AMBIENT, value: "true"`))
+	}
+	upgradeReport(t, plugin.ExitOK, labeled("istio.io/rev: new"), labeled("istio.io/dataplane-mode: ambient"))
+	upgradeReport(t, plugin.ExitYes, labeled("istio.io/rev: new"), labeled(""))
+}
+
+// istiod rejects a ztunnel unless PILOT_ENABLE_AMBIENT is true (Istio pilot/pkg/xds/ads.go).
+func TestZtunnelNeedsAmbientRevision(t *testing.T) {
+	manifests := gatewayOnTag("istio-waypoint", "istio.io/dataplane-mode: ambient, istio.io/use-waypoint: edge").manifests()
+	const flagOfNew = `value: new}, {name: PILOT_ENABLE_AMBIENT, value: `
+	forgotten := replaced(manifests, flagOfNew+`"true"`, flagOfNew+`"false"`)
+	on := func(docs []string, service string) string {
+		return writeMesh(t, append(slices.Clone(docs), ztunnelOn(service)))
+	}
+	working, rejected := on(forgotten, "istiod-old"), on(forgotten, "istiod-new")
+	expectVerdict(t, noVerdict, "PILOT_ENABLE_AMBIENT", working, rejected)
+	upgradeReport(t, plugin.ExitOK, rejected, working)
+	upgradeReport(t, plugin.ExitOK, working, on(forgotten, "istiod-revision-tag-stable"))
+	upgradeReport(t, plugin.ExitOK, on(manifests, "istiod-old"), on(manifests, "istiod-new"))
+	for file, works := range map[string]bool{working: true, rejected: false, writeMesh(t, forgotten): true} {
+		_, out, errs := run(t, "explain", "-f", file, "-n", "shop", "deploy/web", "http://cart.shop")
+		if strings.Contains(out, "Works") != works || strings.Contains(out, "PILOT_ENABLE_AMBIENT") == works {
+			t.Errorf("the request should work: %t\n%s%s", works, out, errs)
+		}
+	}
+}
