@@ -19,7 +19,8 @@ func TestScopeQuestions(t *testing.T) {
 	t.Setenv("COLUMNS", "200")
 	answers := []string{
 		`data/kafka .* headless, 2 ports, 5 endpoints, sent to 25 proxies`, `kafka.* \(headless\) +5 +25 `, `\nshop +11 +9 `,
-		`(?s)25 of 27 proxies.*\n21 .*no Sidecar applies.*\n4 .*a gateway receives.*istiod pushes`,
+		// Kafka has 5 pods with 2 ports, and a pod gets no listener for its own address.
+		`(?s)25 of 27 proxies.*\n16 [^\n]* 10 .*no Sidecar applies.*\n5 +data/kafka +8 .*\n4 .*a gateway receives.*istiod pushes`,
 		`25 proxies poll DNS`, `LARGEST RESOURCES`,
 		`egress host "\./\*" imports`, `the Sidecar does not import`, `SERVICE FQDN`, `ClustersConfigDump`, `Service visibility`,
 		`edge/egress +1 `, `Headless Service data/kafka causes`, `^3 proxies receive`,
@@ -28,7 +29,7 @@ func TestScopeQuestions(t *testing.T) {
 	}
 	rows := regexp.MustCompile("\\?\\|`(.*)`\\|").FindAllStringSubmatch(manualPages(t)["docs/scope.md"], -1)
 	for _, command := range []string{ // related questions that other commands answer
-		"suggest", "suggest -o yaml", "diff --delete svc/data/kafka", "capacity", "diff -f nodes.yaml", "diff -f replicas.yaml",
+		"suggest", "suggest -o yaml", "diff --delete svc/data/kafka --all", "capacity", "diff -f nodes.yaml", "diff -f replicas.yaml",
 		"diff -f workload.yaml --fail-on finding",
 	} {
 		rows = append(rows, []string{"", command})

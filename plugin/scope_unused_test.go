@@ -259,7 +259,7 @@ func TestScopeReadsTrafficFromPrometheus(t *testing.T) {
 		"host, unreachable": {closed.URL, "--host payment.billing", 3, `^$`, false},
 	} {
 		status, stdout, stderr := run(t, strings.Fields("scope --demo --prometheus "+c.server+" "+c.flags)...)
-		matches := regexp.MustCompile(c.want).MatchString(stdout)
+		matches := regexp.MustCompile(c.want).MatchString(stdout) && !strings.Contains(stdout, `\n`)
 		if status != c.status || !matches || strings.Contains(stdout, "UNUSED") != c.marks {
 			t.Errorf("%s: exit code %d:\n%s%s", name, status, stdout, stderr)
 		}

@@ -79,7 +79,7 @@ func printOutsideMesh(w *textui.Printer, a *result.Audit) {
 
 func printLargest(w *textui.Printer, c *result.Costs, total int64, width int) {
 	table := resourceTable{title: "LARGEST RESOURCES", total: total, width: width}
-	table.print(w, largest(c.Largest, resourceRows, total))
+	table.print(w, largest(c, resourceRows, total))
 	printTotalsByKind(w, c)
 }
 

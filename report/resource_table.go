@@ -97,13 +97,14 @@ func shortenWhy(rows [][]string, width int) {
 }
 
 // largest returns the n largest entries, and all others with at least 10% of the total, in their original order.
-func largest(list []result.ResourceCost, n int, total int64) []result.ResourceCost {
-	bySize := slices.SortedStableFunc(slices.Values(list), func(x, y result.ResourceCost) int { return cmp.Compare(y.Total, x.Total) })
-	omitted := bySize[min(len(list), n):]
-	return slices.DeleteFunc(slices.Clone(list), func(r result.ResourceCost) bool {
+func largest(c *result.Costs, n int, total int64) []result.ResourceCost {
+	bySize := slices.SortedStableFunc(slices.Values(c.Largest), func(x, y result.ResourceCost) int { return cmp.Compare(y.Total, x.Total) })
+	omitted := bySize[min(len(bySize), n):]
+	shown := slices.DeleteFunc(slices.Clone(c.Largest), func(r result.ResourceCost) bool {
 		const roundsToTenPercent = 0.095
 		return float64(r.Total) < roundsToTenPercent*float64(total) && slices.Contains(omitted, r)
 	})
+	return costtext.WithCompleteRemainders(shown, c.Resources)
 }
 
 // printUnusedAdvice follows a table with the column UNUSED.

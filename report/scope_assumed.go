@@ -31,13 +31,13 @@ func printAssumed(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 		}
 		slices.SortStableFunc(sidecars, func(x, y result.Proxy) int { return cmp.Compare(sizes[y.Group], sizes[x.Group]) })
 	}
-	rows := [][]string{{"ASSUMED SIDECAR", "SERVICES", "CLUSTERS", "LISTENERS", "BYTES", "SCOPE"}}
+	rows := [][]string{{"ASSUMED SIDECAR", "SERVICES", "LISTENERS", "CLUSTERS", "BYTES", "SCOPE"}}
 	for i := range sidecars[:shown] {
 		p := &sidecars[i]
 		g := a.GroupByID(p.Group)
 		s := a.ScopeByID(g.Scope)
 		rows = append(rows, []string{
-			p.Namespace + "/" + p.QualifiedName(), withCommas(s.Services), withCommas(g.Counts.CDS), withCommas(g.Counts.LDS),
+			p.Namespace + "/" + p.QualifiedName(), withCommas(s.Services), withCommas(g.Counts.LDS), withCommas(g.Counts.CDS),
 			bytesText(g.Bytes.Total), s.Text,
 		})
 	}

@@ -53,8 +53,7 @@ func Name(r *result.ResourceCost) string {
 // RankedName is like Name, for a row of a ranking. It marks the remainder, which follows the rows of its kind whatever its size.
 func RankedName(list []result.ResourceCost, i int) string {
 	r := &list[i]
-	isSameKind := func(other result.ResourceCost) bool { return other.Object.Kind == r.Object.Kind }
-	if r.Namespaces == 0 || !slices.ContainsFunc(list[:i], isSameKind) {
+	if !isRemainder(list, i) {
 		return Name(r)
 	}
 	return strings.Replace(Kinds(r.Merged, r.Object.Kind), " ", " other ", 1)

@@ -78,6 +78,26 @@ func (p *Printer) Item(style Style, marker, text string) {
 	p.wrap(style, marker, text, Width(Clean(marker))+1)
 }
 
+// Phrases writes a list item that wraps between its phrases, and within a phrase only if that exceeds a line.
+func (p *Printer) Phrases(style Style, marker string, phrases ...string) {
+	const hang = 4
+	prefix := p.margin + marker + " "
+	lines := []string{phrases[0]}
+	for _, phrase := range phrases[1:] {
+		joined := lines[len(lines)-1] + " " + phrase
+		if p.width == 0 || Width(prefix+prose(joined)) <= p.width {
+			lines[len(lines)-1] = joined
+			continue
+		}
+		lines = append(lines, phrase)
+		prefix = p.margin + spaces(hang)
+	}
+	p.wrap(style, marker, lines[0], hang)
+	for _, line := range lines[1:] {
+		p.indentBy(hang).Paragraph(line)
+	}
+}
+
 // Headline writes a styled label, such as "BREAKING:", followed by text.
 func (p *Printer) Headline(style Style, label, text string) {
 	if label == Incomplete && p.incomplete && text != "" {
@@ -121,7 +141,7 @@ func (p *Printer) Code(code string) {
 func (p *Printer) Table(rows [][]string, optional ...string) {
 	for _, header := range optional {
 		if p.width > 0 && slices.ContainsFunc(align(rows), func(line string) bool { return Width(p.margin+line) > p.width }) {
-			rows = withoutColumn(rows, slices.Index(rows[0], header))
+			rows = WithoutColumn(rows, header)
 		}
 	}
 	for i, line := range align(rows) {
@@ -141,6 +161,11 @@ func WithoutEmptyColumns(rows [][]string) [][]string {
 		}
 	}
 	return rows
+}
+
+// WithoutColumn omits the column with a header, if there is one.
+func WithoutColumn(rows [][]string, header string) [][]string {
+	return withoutColumn(rows, slices.Index(rows[0], header))
 }
 
 func withoutColumn(rows [][]string, column int) (out [][]string) {
