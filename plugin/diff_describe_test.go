@@ -35,7 +35,7 @@ func describeDiff(t *testing.T, args ...string) (status int, description, stderr
 	if d.Result == result.GatePassed {
 		d.Gates, d.Result = nil, "" // the report of a pass omits the proxy configuration
 	}
-	if err := report.Diff(&text, d, report.DiffOptions{Width: 10000}); err != nil {
+	if err := report.Diff(&text, d, report.DiffOptions{Width: 10000, All: slices.Contains(args, "--all")}); err != nil {
 		t.Fatal(err)
 	}
 	return status, text.String(), stderr

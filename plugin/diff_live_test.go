@@ -21,7 +21,7 @@ spec: {workloadSelector: {labels: {app: checkout}}, egress: [{hosts: [./*]}]}
 	if err := os.WriteFile(file, []byte(sidecar), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	status, out, errs, server := onCluster(t, nil, "diff", "-f", file)
+	status, out, errs, server := onCluster(t, nil, "diff", "-f", file, "--all")
 	if status != plugin.ExitYes || !strings.Contains(out, "2 of 27 proxies change") ||
 		!strings.Contains(out, "Cause: Sidecar shop/checkout added ("+file+":1)") {
 		t.Errorf("exit status %d\n%s%s", status, out, errs)

@@ -72,10 +72,12 @@ func TestDiffMeaning(t *testing.T) {
 		lost       bool
 		unsure     bool     // whether calls fail depends on what no object tells
 		oneWay     bool     // what an application supports is only told by a declaration that worked
+		all        bool     // the expected text needs --all
 		want       []string // expressions of the text without line breaks
 		not        []string
 	}{
 		"a route to a subset that is not there": {
+			all:  true,
 			head: edit{replace: []string{"subset: v3}", "subset: v9}"}}, lost: true,
 			want: []string{
 				`7 of 8 proxies change`, `^BREAKING: requests to reviews\.books \(from 7 pods\) will fail\. ` +
@@ -139,6 +141,7 @@ func TestDiffMeaning(t *testing.T) {
 			},
 		},
 		"a workload removed": {
+			all:  true,
 			head: edit{drop: "Deployment books/ratings-v1"}, lost: true,
 			want: []string{
 				`requests to ratings\.books .*will fail.* Of 8 proxies, 1 is removed and \d+ changes?\. 1 workload has no proxies left`,
@@ -155,6 +158,7 @@ func TestDiffMeaning(t *testing.T) {
 			},
 		},
 		"a workload taken out of the mesh": {
+			all:  true,
 			head: edit{replace: []string{"labels: {app: ratings, version: v1}\n    spec", "labels: {app: ratings, version: v1, sidecar.istio.io/inject: \"false\"}\n    spec"}}, lost: true,
 			want: []string{`Removed proxies - 1 proxy of books/ratings-v1 .*\. Cause: Deployment books/ratings-v1 changed`,
 				`spec\.template\.metadata\.labels\["sidecar\.istio\.io/inject"\]: unset -> false`},
@@ -295,8 +299,11 @@ func TestDiffMeaning(t *testing.T) {
 				t.Fatal(err)
 			}
 			base, head := writeMesh(t, []string{c.base.of(t, string(text))}), writeMesh(t, []string{c.head.of(t, string(text))})
-			status, out, errs := describeDiff(t,
-				"diff", "--base", base, "--head", head, "--fail-on", "lost")
+			args := []string{"diff", "--base", base, "--head", head, "--fail-on", "lost"}
+			if c.all {
+				args = append(args, "--all")
+			}
+			status, out, errs := describeDiff(t, args...)
 			want := plugin.ExitOK
 			switch {
 			case c.lost:

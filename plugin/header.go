@@ -35,8 +35,8 @@ func (g *global) printBeforeReport(write func(*textui.Printer)) {
 	}
 	write(p)
 	g.incomplete = g.incomplete || p.IsIncomplete() && printsText(g.command)
-	if !g.told[text.String()] { // diff can read its input several times
-		g.told[text.String()] = true
+	_, isRepeated := g.told.LoadOrStore(text.String(), true)
+	if !isRepeated { // diff can read its input several times
 		g.progress.done()
 		fmt.Fprint(out, text.String())
 	}

@@ -110,7 +110,7 @@ func NewCommand(streams genericiooptions.IOStreams) *cobra.Command {
 
 func newRoot(streams genericiooptions.IOStreams, subcommands []subcommand) (*cobra.Command, *global) {
 	config := genericclioptions.NewConfigFlags(true).WithDeprecatedPasswordFlag()
-	g := &global{config: config, streams: streams, told: map[string]bool{}}
+	g := &global{config: config, streams: streams}
 	root := &cobra.Command{
 		Use:           "kubectl-mesh_audit",
 		Short:         "Measure and shrink Istio proxy configuration",

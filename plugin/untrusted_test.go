@@ -215,7 +215,8 @@ func (p *pullRequest) commit(dir string) {
 
 // check returns the output of the pull request check.
 func (p *pullRequest) check(flags ...string) string {
-	cmd := p.command("mesh-audit", append([]string{"diff", "--base", "HEAD", "--settings-from", "base", "--fail-on", "lost"}, flags...)...)
+	args := []string{"diff", "--base", "HEAD", "--settings-from", "base", "--fail-on", "lost", "--all"}
+	cmd := p.command("mesh-audit", append(args, flags...)...)
 	code, output, err := combinedOutput(cmd)
 	if code < 0 || code == 2 || strings.Contains(string(output), "because of a bug") {
 		p.t.Errorf("%v: %v\n%s", flags, err, output)

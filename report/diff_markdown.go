@@ -67,7 +67,7 @@ func (m *markdown) open(d *result.Diff) {
 	if m.view == nil || m.view.Diff != d {
 		m.view = viewOf(d)
 		m.view.citesEdits = true
-		m.view.omitRepetitions()
+		m.view.condense()
 	}
 }
 
@@ -81,9 +81,13 @@ func (m *markdown) results(d *result.Diff) {
 	if !m.view.endangersRequests() { // otherwise, the requests come first
 		m.growth()
 	}
-	m.reasonLists()
-	m.unknown()
+	if !m.view.leadsWithRequests() {
+		m.unknowns()
+	}
 	m.requests()
+	if m.view.leadsWithRequests() {
+		m.unknowns()
+	}
 	m.revisionMoves()
 	if m.view.endangersRequests() {
 		m.growth()

@@ -24,9 +24,13 @@ func isLimitation(r result.DiffReason) bool {
 func (v *diffView) obstacles() []result.Gap   { return mapped(v.reasonsWith(isObstacle), asGap) }
 func (v *diffView) limitations() []result.Gap { return mapped(v.reasonsWith(isLimitation), asGap) }
 
-func (w *diffWriter) reasonLists() {
+// leadsWithRequests reports whether the changed requests precede the unknowns, because the unknowns do not decide the result.
+func (v *diffView) leadsWithRequests() bool { return v.Result != result.GateIncomplete }
+
+func (w *diffWriter) unknowns() {
 	w.reasonList(unreadHeading, w.view.unstatedReasons(isObstacle))
 	w.reasonList(notAnalyzedHeading, w.view.unstatedReasons(isLimitation))
+	w.inputs(unknownTitle, w.view.unknown())
 }
 
 func (w *diffWriter) reasonList(heading string, entries []result.Gap) {
@@ -36,9 +40,10 @@ func (w *diffWriter) reasonList(heading string, entries []result.Gap) {
 	printUnread(w.Printer, heading, nil, entries, w.o.All)
 }
 
-func (m *markdown) reasonLists() {
+func (m *markdown) unknowns() {
 	m.unread(unreadHeading, nil, m.view.unstatedReasons(isObstacle))
 	m.unread(notAnalyzedHeading, nil, m.view.unstatedReasons(isLimitation))
+	m.unknown()
 }
 
 // reasonSections also returns the section for the diagnostics and gaps that are not reasons.

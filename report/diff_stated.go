@@ -9,9 +9,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 )
 
-// omitRepetitions makes the details omit what the headline, the cause and the next step already say.
-func (v *diffView) omitRepetitions() { v.stated = new(v.nextStep()) }
-
 // isStated reports whether the details can omit a part of a message, because it follows "Why:" or "Next:".
 func (v *diffView) isStated(part string) bool {
 	return v.stated != nil && strings.Contains(joinSentences(v.stated.why, v.stated.text), strings.TrimSuffix(part, "."))

@@ -1,8 +1,6 @@
 package report
 
-import (
-	"github.com/mesh-audit/mesh-audit/audit/result"
-)
+import "github.com/mesh-audit/mesh-audit/audit/result"
 
 // unknownEffect is the section of changed objects that istiod reads and that are not,
 // or not wholly, modelled.
@@ -19,11 +17,6 @@ func (v *diffView) unknown() []*result.Input {
 		}
 	}
 	return out
-}
-
-// unknown tells of them before what is known.
-func (w *diffWriter) unknown() {
-	w.inputs(unknownTitle, w.view.unknown())
 }
 
 func (m *markdown) unknown() {

@@ -77,6 +77,7 @@ func DiffHTML(out io.Writer, d *result.Diff, input string) error {
 	page := pages[0]
 	page.Sections = sections
 	for _, other := range pages[1:] {
+		other.Verdict.Text = joinSentences(other.Verdict.Text, other.Summary)
 		page.Alerts = append(append(page.Alerts, other.Verdict), other.Alerts...)
 	}
 	return page.Write(out)
@@ -85,13 +86,26 @@ func DiffHTML(out io.Writer, d *result.Diff, input string) error {
 // chartedGrowth is the smallest change in a proxy's size, in percent, that is visible on the chart's log scale.
 const chartedGrowth = 5
 
+// heading splits the headline after its first sentence.
+func (e environment) heading() (first htmlreport.Message, rest string) {
+	v := verdictOf(viewOf(e.Diff))
+	kept := min(1, len(v.statements))
+	if v.label == noNewFailures {
+		kept = 0
+	}
+	rest = strings.TrimSpace(v.statements[kept:].sentences() + notCheckedText(e.Diff))
+	v.statements = v.statements[:kept]
+	return htmlreport.Message{Style: v.style, Label: strings.TrimSpace(e.prefix + v.label), Text: v.text()}, rest
+}
+
 func (e environment) page(input string) *htmlreport.Page {
 	d, view := e.Diff, viewOf(e.Diff)
-	style, label, text := e.headline()
+	heading, rest := e.heading()
 	next := view.nextStep()
 	page := &htmlreport.Page{
 		Command: "diff", Subject: d.Base.Label + " → " + d.Head.Label, Input: input,
-		Verdict: htmlreport.Message{Style: style, Label: label, Text: text},
+		Verdict: heading,
+		Summary: rest,
 		Stats:   view.stats(),
 		Next:    joinSentences(next.text, next.remedy),
 	}
@@ -108,10 +122,15 @@ func (e environment) page(input string) *htmlreport.Page {
 		page.Alerts = append(page.Alerts, htmlreport.Message{Style: a.style, Label: a.label, Text: a.text})
 	}
 	reasons, limitations := view.reasonSections()
-	page.Add(reasons...)
+	if !view.leadsWithRequests() {
+		page.Add(reasons...)
+	}
 	page.Add(htmlreport.ChangeMap(view.changedLinks()))
 	for _, s := range view.sections() {
 		page.Add(view.htmlSection(s))
+	}
+	if view.leadsWithRequests() {
+		page.Add(reasons...)
 	}
 	page.Add(view.movesSection())
 	page.Add(view.growthSection())

@@ -25,16 +25,19 @@ func knownClientsOf(calls []*result.CallChange) (known []result.KnownClient) {
 
 var noKnownClient = textui.Note{Label: "client", Text: "none is known, but an address can also come from a Secret or from code"}
 
+// mightBeUnused reports a workload's failing request that neither traffic data nor a manifest shows.
+func mightBeUnused(c *result.CallChange) bool {
+	isFromWorkload := c.From.Kind != result.Router && c.From.Workload != ""
+	return c.Fate == result.CallFails && isFromWorkload && !hasKnownClient(c)
+}
+
 // knownClientNotes give the evidence that workloads send some failing requests, or state that there is none.
 func knownClientNotes(calls []*result.CallChange, most int) []textui.Note {
-	isUnconfirmed := func(c *result.CallChange) bool {
-		return c.Fate == result.CallFails && c.From.Kind != result.Router && c.From.Workload != "" && !c.Seen
-	}
 	texts := distinct(mapped(knownClientsOf(calls), knownClientText))
 	switch {
 	case isUnreachable(calls[0]): // its cause is the evidence
 		return nil
-	case len(texts) == 0 && slices.ContainsFunc(calls, isUnconfirmed):
+	case len(texts) == 0 && slices.ContainsFunc(calls, mightBeUnused):
 		return []textui.Note{noKnownClient}
 	case len(texts) > most:
 		texts = append(texts[:most], "and "+withCommas(len(texts)-most)+" more")

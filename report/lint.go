@@ -13,6 +13,8 @@ import (
 // Lint writes the findings, most severe first, and a closing count.
 func Lint(out io.Writer, l *result.Lint, o ScopeOptions) error {
 	p := textui.New(out, o.Width, o.Color)
+	l = new(*l)
+	l.Findings = mergeRevisions(l.Findings)
 	printFindings(p, l.Findings, o.All)
 	unjudged := l.Unjudged
 	if !o.All && slices.ContainsFunc(l.Gaps, func(g result.Gap) bool { return g.Code == livecluster.Forbidden }) {

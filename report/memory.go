@@ -145,11 +145,17 @@ func migrationCosts(m result.MemoryChange) (lines []string) {
 }
 
 func (w *diffWriter) memory() {
-	if heading := memoryChangeText(w.view.Summary.Memory); heading != "" {
-		p := w.Section(heading)
-		for _, line := range migrationCosts(w.view.Summary.Memory) {
-			p.Text(line)
-		}
+	heading := memoryChangeText(w.view.Summary.Memory)
+	if heading == "" {
+		return
+	}
+	if w.view.layout.memory == folded {
+		w.omit("proxy memory")
+		return
+	}
+	p := w.Section(heading)
+	for _, line := range migrationCosts(w.view.Summary.Memory) {
+		p.Text(line)
 	}
 }
 

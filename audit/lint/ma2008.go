@@ -74,7 +74,7 @@ var gatewayWithoutProxies = &Rule{
 						f.Cause += didYouMean(strings.Join(installed, " or "))
 					}
 					if inventory.LacksGatewayPods(p.Mesh.Snapshot, g.Ref()) {
-						f.Cause += " If another repository installs the gateway, add it with -f."
+						f.Cause += " If another repository installs the gateway, add it to the input."
 					}
 					p.Report(f)
 				}

@@ -72,10 +72,19 @@ type Diff struct {
 	UncheckedFiles []string `json:"uncheckedFiles,omitempty"`
 	// OutsideStep says how to check the new files outside the environments, if they might have what a failing request lacks.
 	OutsideStep string `json:"-"`
+	// InputSelection decides how the report advises adding manifests.
+	InputSelection InputSelection `json:"-"`
 	// True if the environment was not analyzed, because the change leaves its files and settings the same.
 	Unchanged bool `json:"unchanged,omitempty"`
 	// The kubeconfig context, if a live cluster was read.
 	Context string `json:"context,omitempty"`
+}
+
+// InputSelection describes how a command selected the manifests of a comparison.
+type InputSelection struct {
+	SettingsFile string // set if an environment of that file lists the paths
+	ByFlags      bool   // -f, -k or --render
+	NeedsOverlay bool   // only --on can add another repository, and the command does not use it yet
 }
 
 // DiffSide describes the mesh before the change (base) or after the change (head).

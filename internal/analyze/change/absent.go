@@ -59,7 +59,7 @@ func (a *absentClients) reason(network *dataplane.Network, namespace, account st
 		switch {
 		case observed && (otherClusters || !snap.Running()):
 			return effect.Problem("the traffic data has clients that are not in the input").
-				Next("Add their manifests with -f, or their cluster with --remote")
+				Next("Add their manifests " + effect.ToInput + ", or their cluster with --remote")
 		case answer.Reason != "" && !snap.Running() && (otherClusters || snap.Has(snapshot.Key{Kind: "Namespace", Name: namespace})):
 			return answer.Message()
 		}

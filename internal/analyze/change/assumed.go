@@ -39,7 +39,7 @@ func (a *Analysis) newAssumedFailures(head *dataplane.Network) *assumedFailures 
 }
 
 func (f *assumedFailures) report(object result.Ref, prefix effect.Wording, subject string, doubt dataplane.Doubt) {
-	nextStep := "Check that no client depends on the route, or add the resources that it needs with -f or --on."
+	nextStep := "Check that no client depends on the route, or add the resources that it needs " + effect.ToInput + ", or use --on."
 	if doubt.NextStep != "" {
 		nextStep = doubt.NextStep + ". Otherwise, check that no client depends on the route."
 	}

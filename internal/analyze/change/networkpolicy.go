@@ -62,7 +62,7 @@ func (a *Analysis) markIncomplete(block *dataplane.Block) {
 	gap := message.Describe(result.Gap{Kind: result.Unmodelled, Code: "network-policies-missing", Object: block.Policies[0], Beside: true})
 	isPolicy := func(in result.Input) bool { return in.Ref().Kind == "NetworkPolicy" && in.Ref().Namespace == namespace }
 	if slices.ContainsFunc(a.diff().Inputs, isPolicy) {
-		gap = message.Next("Add the other policies with -f, or use --on with a cluster snapshot.").Describe(gap)
+		gap = message.Next("Add the other policies " + effect.ToInput + ", or use --on with a cluster snapshot.").Describe(gap)
 		gap.Blocks = result.BlocksRequests
 		var versions []string
 		for _, in := range a.diff().Inputs {
@@ -106,7 +106,7 @@ func (a *Analysis) checkSkippedPolicies(ctx context.Context, sides [2]Side, egre
 				effect.Problem("the NetworkPolicies in the input no longer allow requests from pod %s/%s to %s:%d.",
 					f.From.Namespace, effect.Wording(f.From.Name), f.Call.Host, f.Call.Port).
 					Explain("The requests will fail unless a NetworkPolicy outside the input allows them.").
-					Next("Allow the requests in a NetworkPolicy, or add the other policies with -f or --on.")))
+					Next("Allow the requests in a NetworkPolicy, or add the other policies "+effect.ToInput+", or use --on.")))
 			break
 		}
 	}

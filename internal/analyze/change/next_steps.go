@@ -13,7 +13,7 @@ var nextSteps = map[dataplane.Reason]string{
 	dataplane.ServiceNotInInput:       dataplane.SupplyBackend,
 	dataplane.EndpointsNotInInput:     "Add the other clusters of the mesh with --remote",
 	dataplane.NetworkGatewayUnknown:   "Add the cluster that has the east-west gateway with --remote",
-	dataplane.AmbientMode:             "Enable ambient mode in istiod, or add the Istio installation to the input",
+	dataplane.AmbientMode:             "Enable ambient mode in istiod, or add the Istio installation " + effect.ToInput,
 	dataplane.DNSProxyRequired:        "Enable DNS proxying for the clients, or check that a DNS server resolves the host",
 	dataplane.NodeDNSUnknown:          "Set the pod's dnsPolicy so that it uses the cluster's DNS",
 	dataplane.RootCertificateUnknown:  "Add the namespace to discoverySelectors, or disable its sidecar injection",

@@ -139,7 +139,7 @@ func (c *classifier) movesFromAssumedGateway(v *verdict) dataplane.Doubt {
 	}
 	return dataplane.Doubt{
 		Text:     "but only if the previous Gateway exists: another Gateway now serves the host",
-		NextStep: "Add the previous Gateway with -f, or use --on with a cluster snapshot",
+		NextStep: "Add the previous Gateway " + effect.ToInput + ", or use --on with a cluster snapshot",
 	}
 }
 

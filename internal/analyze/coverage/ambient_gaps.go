@@ -33,7 +33,7 @@ func (c *Comparison) checkAmbient() {
 		if text := workloads.missingFor(&c.edits[i]); text != "" {
 			c.gaps.Block("ambient-workloads-missing", c.edits[i].Ref(),
 				effect.Problem("%s.", effect.Wording(text)).
-					Next("Add the workloads to the input, or use --on with a cluster snapshot"))
+					Next("Add the workloads "+effect.ToInput+", or use --on with a cluster snapshot"))
 		}
 	}
 }
@@ -221,7 +221,7 @@ func (c *Comparison) checkUnknownWaypoints() {
 		if waypoint := after[ref.Namespace]; waypoint != "" && before[ref.Namespace] != "" && slices.Contains(waypointKinds, ref.Kind) {
 			c.gaps.Block("unknown-waypoint", ref,
 				effect.Problem("this change can affect requests through waypoint %s, which cannot be analyzed.", waypoint).
-					Next("Add the waypoint's Gateway to the input, and check that its class is istio-waypoint"))
+					Next("Add the waypoint's Gateway "+effect.ToInput+", and check that its class is istio-waypoint"))
 		}
 	}
 }

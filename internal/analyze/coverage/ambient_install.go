@@ -23,7 +23,7 @@ func (c *Comparison) checkNodeAgents() {
 		c.gaps.Block("cni-removed", removed.Ref(),
 			effect.Problem("istio-cni is removed.").
 				Explain("Unless it is installed elsewhere, new pods are not added to ambient mode.").
-				Next("Restore istio-cni, or add its new manifests with -f."))
+				Next("Restore istio-cni, or add its new manifests "+effect.ToInput+"."))
 	}
 	switch before, after := findDaemonSet(base, dataplane.IsZtunnel), findDaemonSet(head, dataplane.IsZtunnel); {
 	case before == nil:
@@ -31,7 +31,7 @@ func (c *Comparison) checkNodeAgents() {
 		c.gaps.Block("ztunnel-removed", before.Ref(),
 			effect.Problem("ztunnel is removed.").
 				Explain("Unless it is installed elsewhere, all traffic of the pods in ambient mode fails.").
-				Next("Restore ztunnel, or add its new manifests with -f."))
+				Next("Restore ztunnel, or add its new manifests "+effect.ToInput+"."))
 	default:
 		for _, name := range []string{"XDS_ADDRESS", "CA_ADDRESS"} {
 			was, is := dataplane.ZtunnelSetting(before, name), dataplane.ZtunnelSetting(after, name)
@@ -39,7 +39,7 @@ func (c *Comparison) checkNodeAgents() {
 				c.gaps.Block("ztunnel-address", after.Ref(),
 					effect.Problem("ztunnel has %s=%s, which matches no istiod in the input.", name, is).
 						Explain("If ztunnel cannot connect, all traffic of the pods in ambient mode fails.").
-						Next("Correct the address, or add the manifests of that istiod with -f."))
+						Next("Correct the address, or add the manifests of that istiod "+effect.ToInput+"."))
 				break
 			}
 		}

@@ -20,7 +20,7 @@ func (c *Comparison) checkUnknownPickers() {
 					effect.Problem("gateway %s loses a cluster of namespace %s, which might be the endpoint picker of InferencePool %s.",
 						workloadName(after), pool.Ref.Namespace, pool.Ref.Name).
 						Explain("The input does not name the picker. Without its cluster, requests to the pool fail.").
-						Next("To check this, add the InferencePool to the input, or use --on with a cluster snapshot."))
+						Next("To check this, add the InferencePool "+effect.ToInput+", or use --on with a cluster snapshot."))
 			}
 		}
 	}

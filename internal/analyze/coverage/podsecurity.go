@@ -17,7 +17,7 @@ func (c *Comparison) checkPodSecurity() {
 			c.gaps.Block("pod-security", namespace.Ref(),
 				effect.Problem("Pod Security level %s rejects pods with a sidecar, unless they use Istio's CNI plugin.",
 					namespace.Labels[dataplane.PodSecurityLabel]).
-					Next("Add Istio's installation with -f, or check that the istiod chart's cni.enabled value is true."))
+					Next("Add Istio's installation "+effect.ToInput+", or check that the istiod chart's cni.enabled value is true."))
 		}
 	}
 }

@@ -62,7 +62,7 @@ func (c *Comparison) checkUndefinedCallouts(before, after *mesh.Proxy, scopeOf f
 			c.gaps.Block("callout-host-hidden", callout.Source,
 				effect.Problem("the change can hide %s from the proxies that call it.", callout.Host).
 					Explain("Without its cluster, %s.", effect.Wording(callout.Consequence())).
-					Next("To check this, add its Service or ServiceEntry with -f, or use --on with a cluster snapshot."))
+					Next("To check this, add its Service or ServiceEntry "+effect.ToInput+", or use --on with a cluster snapshot."))
 		}
 	}
 }

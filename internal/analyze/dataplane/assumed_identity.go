@@ -7,6 +7,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // identityDoubt looks for a principal or namespace in a server's authorization policies that may be the real identity of the client.
@@ -27,7 +28,7 @@ func (n *Network) identityDoubt(p *Path) (d Doubt) {
 			client.Placeholder() && !slices.ContainsFunc(n.Pods(), pattern.matches) {
 			d = cmp.Or(d, Doubt{Placeholder: true, Identity: true, Text: "mesh-audit had to guess the identity of the denied client. It might be " +
 				pattern.text + ", which an AuthorizationPolicy lists",
-				NextStep: "Add the client's manifests with -f, and the mesh configuration with --mesh-config"})
+				NextStep: "Add the client's manifests " + effect.ToInput + ", and the mesh configuration with --mesh-config"})
 		}
 	}
 	return d

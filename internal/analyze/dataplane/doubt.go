@@ -42,7 +42,7 @@ var doubts = map[Reason]func(*Network, *Path) Doubt{
 	BlockedByNetworkPolicy: func(_ *Network, p *Path) (d Doubt) {
 		if from := p.Last().Flow.From; from != nil && from.Placeholder() {
 			d.Text = "a NetworkPolicy appears to block the gateway, but mesh-audit had to guess the gateway's namespace and labels"
-			d.NextStep = "Add the gateway's manifests to the input"
+			d.NextStep = "Add the gateway's manifests " + effect.ToInput
 		}
 		return d
 	},
@@ -95,7 +95,7 @@ func (s *Service) missingPortDoubt() Doubt {
 }
 
 // SupplyBackend is the next step if a placeholder stands in for a Service or its pods.
-const SupplyBackend = "Add the missing manifests with -f or to the environment, download their chart with --allow-network, " +
+const SupplyBackend = "Add the missing manifests " + effect.ToInput + ", download their chart with --allow-network, " +
 	"or use --on with a cluster snapshot"
 
 // podsDoubt covers a lack of endpoints. A workload with the Service's name shows that the selector is wrong.

@@ -100,7 +100,7 @@ func (p *proposer) warnOfNewPods() {
 		}
 		next := "For details, add -n " + namespace + " --all."
 		if len(targets[namespace]) == 0 {
-			next = "The input has no sidecar workload there: add the manifests of those pods with -f."
+			next = "The input has no sidecar workload there: add the manifests of those pods to the input."
 		}
 		p.remarkf("New pods in namespace %s cause about %.0f%% of the push traffic, but no Sidecar is proposed for them. %s "+
 			"To price your own Sidecar, use scope --pushes with --on.", namespace, 5*math.Round(20*shares[namespace]), next)

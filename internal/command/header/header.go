@@ -27,6 +27,8 @@ type Header struct {
 	WithoutCluster string
 	// Traffic describes the data of the flags.
 	Traffic []Traffic
+	// OmitsUnsavedTraffic drops the entry for traffic data if none is saved yet.
+	OmitsUnsavedTraffic bool
 }
 
 // Traffic is a traffic file or a Prometheus server.
@@ -164,7 +166,7 @@ func (h *Header) TrafficText() string {
 		}
 	}
 	switch names := textui.Examples(slices.Compact(missing), maxNames); {
-	case len(missing) == 0, len(h.Traffic) > 0:
+	case len(missing) == 0, len(h.Traffic) > 0, h.OmitsUnsavedTraffic && len(parts) == 0:
 	case len(h.Sources) > 1:
 		parts = append(parts, "none saved yet for "+names)
 	default:

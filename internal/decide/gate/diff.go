@@ -121,7 +121,7 @@ func (c *Condition) missingInputs(d *result.Diff) (missing []result.DiffReason) 
 			Next("Save it again with this version of mesh-audit"))
 	case c.subject == requests && removesEveryProxy && isFullyRead:
 		add(result.ReasonGap, effect.Problem("the change removes every proxy, so there are no requests to compare").
-			Next("If the manifests moved, pass both the old and the new path with -f"))
+			Next("If the manifests moved, add both the old and the new path "+effect.ToInput))
 	}
 	return missing
 }

@@ -132,8 +132,21 @@ func (r runner) readAndAnalyze(ctx context.Context, e *settings.Environment, c *
 		}
 	}
 	d.Environment = e.Name
-	d.Warnings = slices.Concat(e.Warnings, r.promotionWarnings(ctx, e.Name, base, head), sides.Warnings(), d.Warnings)
+	d.InputSelection = r.plan.InputSelection(e)
+	d.Warnings = distinctWarnings(e.Warnings, r.promotionWarnings(ctx, e.Name, base, head), sides.Warnings(), d.Warnings)
 	return d, nil
+}
+
+// distinctWarnings joins lists without repetitions, which arise when a trial or another phase traces the same requests again.
+func distinctWarnings(lists ...[]result.Warning) (warnings []result.Warning) {
+	seen := map[result.Warning]bool{}
+	for _, warning := range slices.Concat(lists...) {
+		if !seen[warning] {
+			seen[warning] = true
+			warnings = append(warnings, warning)
+		}
+	}
+	return warnings
 }
 
 func (r runner) around(head *input.Mesh, o Options, analyze Analysis) (*result.Diff, error) {

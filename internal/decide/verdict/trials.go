@@ -32,15 +32,15 @@ func trialMessage(assumes render.Assumption, subject, failure string) effect.Mes
 	case render.WithoutAdopted:
 		return effect.Problem(`the change adds %s to Flux, Argo CD or the "releases" list.`, subject).
 			Explain("If that is new to the cluster, %s.", failure).
-			Next("Check that it is already deployed. For Flux and Argo CD, you can then add that path with -f.")
+			Next("Check that it is already deployed. For Flux and Argo CD, you can then add that path " + effect.ToInput + ".")
 	case render.WithGatewayPods:
 		return effect.Problem("a Gateway in %s selects none of the installed gateways.", subject).
 			Explain("If another repository installs its gateway, %s.", failure).
-			Next("Correct the Gateway's selector, or add its gateway with -f.")
+			Next("Correct the Gateway's selector, or add its gateway " + effect.ToInput + ".")
 	default:
 		return effect.Problem("nothing in the input shows that %s is deployed.", subject).
 			Explain("Without it, %s.", failure).
-			Next("If it is deployed, name it with -f. Otherwise, skip it with --exclude.")
+			Next("If it is deployed, add its own path " + effect.ToInput + ". Otherwise, skip it with --exclude.")
 	}
 }
 

@@ -40,7 +40,7 @@ func (r revisions) delegateGaps() (gaps []result.Gap) {
 		}
 		gaps = append(gaps, effect.Unknown("delegate-missing", d.root,
 			effect.Problem("the change removes or alters the route to delegate VirtualService %s/%s, which is not in the input.",
-				d.delegate.Namespace, d.delegate.Name).Next("Add that VirtualService with -f, or use --on with a cluster snapshot.")))
+				d.delegate.Namespace, d.delegate.Name).Next("Add that VirtualService "+effect.ToInput+", or use --on with a cluster snapshot.")))
 	}
 	return gaps
 }

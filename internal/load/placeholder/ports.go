@@ -97,7 +97,7 @@ func (x *index) droppedPortGaps(before *index, backends []*backend) (gaps []resu
 					effect.Problem("the route no longer specifies a port, so requests can fail if Service %s/%s has several ports.",
 						b.key.Namespace, b.key.Name).
 						Explain("That Service is not in the input.").
-						Next("Specify the port in the route, or add the Service with -f.")))
+						Next("Specify the port in the route, or add the Service "+effect.ToInput+".")))
 			}
 		}
 	}

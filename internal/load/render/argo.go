@@ -20,6 +20,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/release"
 )
 
@@ -130,7 +131,8 @@ func (s *step) argoSource(ctx context.Context, from *argoSource, all []argoSourc
 	if in.ref.Name != "" {
 		if s.findChart(ctx, in); from.Chart == "" && errors.Is(s.store.Failure(in.ref), download.ErrNotAChart) {
 			s.omitManifests(release.Release{Repository: from.RepoURL, Digest: source.Digest(from)},
-				"the OCI artifact "+from.RepoURL+" is not a Helm chart, so its manifests were not analyzed. Pull it, and add it with -f.")
+				"the OCI artifact "+from.RepoURL+" is not a Helm chart, so its manifests were not analyzed. Pull it, and add it "+
+					effect.ToInput+".")
 			return nil, nil
 		}
 		return s.argoRelease(ctx, in, from, all), nil

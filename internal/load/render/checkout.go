@@ -84,7 +84,7 @@ func (s *step) checkout(ctx context.Context, url, name string) source.Path {
 			continue
 		}
 		if s.sourceURL = wanted; !isRemote && url != "" {
-			s.notes = append(s.notes, "the manifests that Argo CD or Flux loads from "+withoutCredentials(url)+
+			s.sourceAssumptions = append(s.sourceAssumptions, "the manifests that Argo CD or Flux loads from "+withoutCredentials(url)+
 				" were read from your local repository, although that URL is not one of its Git remotes. "+
 				"mesh-audit assumes that the URL is a fork or mirror of your repository")
 		}
@@ -148,6 +148,7 @@ func (s *step) inOtherCheckout(ctx context.Context, url, name string) source.Pat
 
 func inOtherRepository(url, name string) string {
 	return fmt.Sprintf(
-		"path %s of %s is not in this checkout, so its resources were not analyzed. Check out that repository and add it with -f.",
+		"path %s of %s is not in this checkout, so its resources were not analyzed. Check out that repository and add it "+
+			effect.ToInput+".",
 		cmp.Or(name, "."), cmp.Or(url, "its source"))
 }

@@ -76,6 +76,11 @@ func (r *run) collect(roots []*entry, steps []*step) {
 		out.Releases = append(out.Releases, slices.DeleteFunc(s.releases, func(r release.Release) bool { return !isNew(r.Object, r.Digest) })...)
 		out.Gaps = append(out.Gaps, slices.DeleteFunc(s.gaps, func(g result.Gap) bool { return !isNew(g) })...)
 		out.Skipped = append(out.Skipped, s.skipped...)
+		for _, note := range s.sourceAssumptions {
+			if isNew(note) {
+				summary.SourceAssumptions = append(summary.SourceAssumptions, note)
+			}
+		}
 		for _, note := range s.notes {
 			note = withoutCredentials(note)
 			if isNew(note) {

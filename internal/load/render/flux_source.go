@@ -50,7 +50,8 @@ func (s *step) publishedDirectory(name string) (root source.Path) {
 		}
 	}
 	if !root.IsZero() {
-		s.notes = append(s.notes, "mesh-audit assumes that Flux's artifacts are published from the directory "+root.String())
+		s.sourceAssumptions = append(s.sourceAssumptions,
+			"mesh-audit assumes that Flux's artifacts are published from the directory "+root.String())
 	}
 	return root
 }

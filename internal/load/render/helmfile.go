@@ -58,7 +58,8 @@ func (r *run) addHelmfile(at, top source.Path) {
 	for dir := at.Dir().Dir(); top.Contains(dir) && dir != dir.Dir(); dir = dir.Dir() {
 		if dir.Base() == "helmfile.d" && slices.ContainsFunc(dir.Join("*").Glob(), func(p source.Path) bool { return isHelmfile(p, false) }) {
 			r.ignored = append(r.ignored, ignoredFile{path: at, marker: helmfileKey, scope: NoticeOnly,
-				reason: effect.Problem("helmfile does not read the subdirectories of helmfile.d.").Next("If the file is deployed, pass it with -f.")})
+				reason: effect.Problem("helmfile does not read the subdirectories of helmfile.d.").Next("If the file is deployed, add its own path " +
+					effect.ToInput + ".")})
 			return
 		}
 	}

@@ -37,7 +37,7 @@ type Installer struct {
 // String says what the analysis lacks, and ends with the command.
 func (i Installer) String() string {
 	return fmt.Sprintf("%s (%s) installs Helm charts with values that mesh-audit does not use. "+
-		"List the charts under \"releases\" in .mesh-audit.yaml, or render them and pass the output to -f: %s", i.Tool, i.Source, i.Command)
+		"List the charts under \"releases\" in .mesh-audit.yaml, or render them and add the output to the input: %s", i.Tool, i.Source, i.Command)
 }
 
 var (

@@ -5,6 +5,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
@@ -52,7 +53,7 @@ func (r *run) dropMovedOut(roots []*entry, steps []*step) ([]*entry, []*step) {
 			r.out.Gaps = append(r.out.Gaps, result.Gap{
 				Kind: result.Assumed, Object: docs[i].Ref(), Counted: true,
 				Text: "The resource was moved to a path that no Flux or Argo CD resource deploys, so it is treated as deleted. " +
-					"If it is applied in another way, pass its file with -f.",
+					"If it is applied in another way, add its file " + effect.ToInput + ".",
 			})
 		}
 	}

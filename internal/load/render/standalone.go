@@ -125,7 +125,8 @@ func (s *step) mergeValuesFlag(in *installation) {
 func (s *step) omitChart(r release.Release, reason string) {
 	s.docs, s.releases, s.gaps, s.charts = nil, nil, nil, nil
 	s.omit(r, result.Unmodelled,
-		reason+", so the chart was not analyzed. To include the chart, pass it with -f or add it to the \"releases\" list in .mesh-audit.yaml.")
+		reason+", so the chart was not analyzed. To include the chart, add its directory "+
+			effect.ToInput+", or the chart to the \"releases\" list in .mesh-audit.yaml.")
 	s.setTopic(effect.UnreleasedChartTopic)
 }
 

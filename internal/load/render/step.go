@@ -65,6 +65,7 @@ type step struct {
 	skipped         []Skipped
 
 	notes, deprecations      []string
+	sourceAssumptions        []string
 	substitution             variables
 	missingPaths             []string // of the Helm values that a missing ConfigMap or Secret sets
 	unknownAPIs, definedAPIs []string // see helm.Output

@@ -15,6 +15,8 @@ type Summary struct {
 	Notes        []string
 	Deprecations []string
 	Installers   []Installer
+	// SourceAssumptions say which GitOps sources are assumed to be this repository.
+	SourceAssumptions []string
 	// Generated are the Applications whose mesh resources come from a tool that mesh-audit does not run.
 	Generated []string
 	// Destinations and HelmfileEnvironments are the alternatives that the corresponding settings select from.

@@ -47,7 +47,7 @@ func NewOverlays(base, head *Summary) (names []string, gaps []result.Gap) {
 	for _, name := range head.newOverlays {
 		gaps = append(gaps, effect.Unknown("unconfirmed-overlay", fileRef(name),
 			effect.Problem("requests fail with this new overlay, but nothing in the input shows that it is deployed.").
-				Next("If it is deployed, name it with -f. Otherwise, skip it with --exclude.")))
+				Next("If it is deployed, add its own path "+effect.ToInput+". Otherwise, skip it with --exclude.")))
 	}
 	return head.newOverlays, gaps
 }

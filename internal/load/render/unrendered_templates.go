@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 var (
@@ -56,7 +57,7 @@ func (cause offCause) explain(r *localRelease) (reason, advice string) {
 			"Add the ConfigMap, Secret or file with those values, or use --render COMMAND."
 	case clusterState:
 		return "its output depends on the cluster or on an earlier release",
-			`Render the chart with "helm upgrade --dry-run=server", and pass the manifests with -f.`
+			`Render the chart with "helm upgrade --dry-run=server", and add the manifests ` + effect.ToInput + `.`
 	case untriedValues, noValues:
 		return "the default values turn off this part of the chart", advice
 	case suppliedValues:

@@ -76,14 +76,16 @@ func (c *Checked) unselected(found Parts) (out []Part) {
 	return out
 }
 
+func (f *File) inputPaths() []string {
+	if f.hasOnlyReleases() {
+		return f.releasePaths()
+	}
+	return slices.Concat(f.Values("filename"), f.Values("kustomize"))
+}
+
 // environments returns the environments to check. The comparison must not have selected one.
 func (c *comparison) environments() (checked Checked) {
-	pathsOf := func(f *File) []string {
-		if f.hasOnlyReleases() {
-			return f.releasePaths()
-		}
-		return slices.Concat(f.Values("filename"), f.Values("kustomize"))
-	}
+	pathsOf := (*File).inputPaths
 	hasAny := func(v *Version, f *File) bool {
 		return slices.ContainsFunc(pathsOf(f), func(name string) bool {
 			return v.tree == nil || strings.ContainsAny(name, "*?[{") || v.has(c.places, name)

@@ -71,12 +71,7 @@ func (c *comparison) droppedPaths(sides *input.Sides) (gaps []result.Gap) {
 	current := c.inHead(slices.Concat(sides.Filenames, sides.AllKustomizations()))
 	previousFiles := c.inHead(sides.BaseInput.Filenames)
 	for _, name := range slices.Concat(previousFiles, sides.BaseInput.AllKustomizations()) {
-		includes := func(dir string) bool {
-			relative, err := slashpath.Rel(dir, name)
-			isDirectChild := slashpath.Dir(name) == dir && hasManifestExtension(name)
-			return err == nil && filepath.IsLocal(relative) && (relative == "." || sides.Recursive || isDirectChild)
-		}
-		dropped := c.Head.has(c.places, name) && !slices.ContainsFunc(current, includes) && !slices.Contains(c.Head.releasePaths(), name)
+		dropped := c.Head.has(c.places, name) && !includesPath(current, sides.Recursive, name) && !slices.Contains(c.Head.releasePaths(), name)
 		if !dropped && sides.BaseInput.Recursive && !sides.Recursive && slices.Contains(previousFiles, name) {
 			name = c.unreadSubdirectory(name, current)
 			dropped = name != ""
@@ -89,6 +84,16 @@ func (c *comparison) droppedPaths(sides *input.Sides) (gaps []result.Gap) {
 		}
 	}
 	return gaps
+}
+
+// includesPath reports whether reading some paths also reads another one.
+func includesPath(paths []string, isRecursive bool, name string) bool {
+	return slices.ContainsFunc(paths, func(dir string) bool {
+		relative, err := slashpath.Rel(dir, name)
+		isInside := err == nil && filepath.IsLocal(relative)
+		isDirectChild := slashpath.Dir(name) == dir && hasManifestExtension(name)
+		return isInside && (relative == "." || isRecursive || isDirectChild)
+	})
 }
 
 // unreadSubdirectory returns a subdirectory with manifests that is not among the paths, and that only "recursive" includes, or "".

@@ -99,7 +99,7 @@ func (c *comparison) moveGap(m Move, subject result.Ref) (_ result.Gap, found bo
 		return effect.Unknown("unknown-revision", subject,
 			effect.Problem("workloads move to revision %s, whose istiod is not in the input.", m.To).
 				Explain("The version and settings of that revision are unknown.").
-				Next("Check the revision's name. Add its istiod with -f, or use --on with a cluster or its snapshot.")), true
+				Next("Check the revision's name. Add its istiod "+effect.ToInput+", or use --on with a cluster or its snapshot.")), true
 	case istiod.Replicas == 0:
 		return effect.Unknown("revision-scaled-to-zero", subject,
 			effect.Problem("workloads move to revision %s, whose istiod has 0 replicas.", m.To).
@@ -113,7 +113,7 @@ func (c *comparison) moveGap(m Move, subject result.Ref) (_ result.Gap, found bo
 		return effect.Unknown("revision-mesh-config", subject,
 			effect.Problem("workloads move to revision %s, whose mesh configuration is not in the input.", m.To).
 				Explain("Without its own ConfigMap, a revision uses Istio's defaults.").
-				Next("Add ConfigMap %s/%s with -f.", effect.Wording(istiod.Namespace), effect.Wording(MeshConfigMap(m.To)))), true
+				Next("Add ConfigMap %s/%s "+effect.ToInput+".", effect.Wording(istiod.Namespace), effect.Wording(MeshConfigMap(m.To)))), true
 	}
 	previous := c.before.istiods[m.From]
 	if previous == nil { // if a cluster lacks that istiod, the move is a repair

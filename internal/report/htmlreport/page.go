@@ -22,6 +22,7 @@ type Page struct {
 	Subject  string // a summary of what was analyzed
 	Input    string // its source and the filters that apply
 	Verdict  Message
+	Summary  string // continues the verdict below the heading; may be empty
 	Alerts   []Message
 	Next     string // the next step; may be empty
 	Stats    []Stat

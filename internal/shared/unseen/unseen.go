@@ -7,6 +7,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // The names and the port that assumed resources have in the model.
@@ -40,7 +41,8 @@ const RequestsCode result.GapCode = "assumed-workloads"
 const PodListenersCode result.GapCode = "headless-pods-missing"
 
 // SupplyWorkloads is the next step if a result depends on assumed workloads.
-const SupplyWorkloads = "To check the real workloads, use --on with a cluster or its snapshot, or add their manifests with -f."
+const SupplyWorkloads = "To check the real workloads, use --on with a cluster or its snapshot, or add their manifests " +
+	effect.ToInput + "."
 
 // IsSidecar reports whether a pod, which can be nil, is an assumed sidecar.
 func IsSidecar(pod *snapshot.Pod) bool { return pod != nil && pod.Idle && pod.Placeholder() }

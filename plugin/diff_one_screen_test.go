@@ -1,0 +1,105 @@
+package plugin_test
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+
+	conditions "github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/plugin"
+)
+
+// bookService returns a Service on port 80, and one pod that names the given host in its environment.
+func bookService(name, dependency string) string {
+	return meshtest.Object("Service", "books/"+name, "selector: {app: "+name+"}, ports: [{name: http, port: 80}]") + fmt.Sprintf(`---
+apiVersion: v1
+kind: Pod
+metadata: {name: %[1]s, namespace: books, labels: {app: %[1]s}}
+spec: {containers: [{name: app, image: app, ports: [{containerPort: 80}], env: [{name: URL, value: "http://%[2]s"}]}]}
+`, name, dependency)
+}
+
+func deskRoute(rules string) string {
+	return meshtest.Object("VirtualService", "books/desk", "hosts: [desk], http: ["+rules+"]")
+}
+
+func deskPolicy(path string) string {
+	return meshtest.Object("AuthorizationPolicy", "books/desk",
+		"selector: {matchLabels: {app: desk}}, rules: [{to: [{operation: {paths: ["+path+"]}}]}]")
+}
+
+// An outage folds most parts of a report, so each condition is also tried beside one.
+func TestShortReportShowsWhatDecides(t *testing.T) {
+	const toDesk = "route: [{destination: {host: desk}}]"
+	mesh := meshtest.Namespaces("books") + bookService("desk", "localhost") + bookService("shelf", "localhost")
+	rewrite := func(path string) string {
+		return deskRoute("{match: [{uri: {exact: /a}}], rewrite: {uri: "+path+"}, "+toDesk+"}") + deskPolicy(path)
+	}
+	var entries string
+	for i := range 40 {
+		entries += meshtest.Object("ServiceEntry", fmt.Sprintf("books/db%d", i),
+			fmt.Sprintf("hosts: [db%02d.example], resolution: DNS, ports: [{number: %d, name: tcp, protocol: TCP}]", i, 5000+i))
+	}
+	cases := map[string]struct{ base, head, want string }{
+		"lost": {"", deskPolicy("/a"), `Restricted access.*desk\.books`},
+		"unreachable": {
+			deskRoute("{match: [{uri: {exact: /a}}], " + toDesk + "}"),
+			deskRoute("{match: [{uri: {exact: /a}}], " + toDesk + "}, {match: [{uri: {exact: /b}}], route: [{destination: {host: gone}}]}"),
+			`Routes and dependencies that do not work.*/b.*503 NC`,
+		},
+		"rerouted":     {"", deskRoute("{route: [{destination: {host: shelf}}]}"), `Rerouted requests.*after: routed to shelf`},
+		"admitted":     {deskPolicy("/a"), "", `Opened access.*now allowed`},
+		"finding":      {"", meshtest.Object("VirtualService", "books/idle", "hosts: [idle], http: [{"+toDesk+"}]"), `MA2003\].*field:`},
+		"unsafe-order": {rewrite("/v1"), rewrite("/v2"), `No order is safe`},
+		"gained":       {"", entries, `\+ cluster outbound\|5000\|\|db00.example and 39 more, listener 0.0.0.0_5000 and 39 more`},
+		"changed":      {"", entries + deskRoute("{timeout: 1s, "+toDesk+"}"), `~ virtual host desk\.books`},
+		"any":          {"", entries, `--fail-on any.*\+ cluster`},
+		"bytes>10%":    {"", entries, `Proxy configuration: \+.*How to limit the growth`},
+		"istiod>10%":   {"", entries, `Proxy configuration: \+.*How to limit the growth`},
+		"memory>1%":    {"", entries, `Proxy memory: .*grows most`},
+	}
+	for _, name := range conditions.Names() {
+		if cases[name].want == "" && name != "never" {
+			t.Errorf("condition %s has no case", name)
+		}
+	}
+	removedService := meshtest.Object("Service", "books/old", "selector: {app: shelf}, ports: [{name: http, port: 80}]")
+	for condition, c := range cases {
+		for _, outage := range []string{"", removedService} {
+			base := writeMesh(t, []string{mesh + outage + c.base})
+			status, out, errs := run(t, "diff", base, writeMesh(t, []string{mesh + c.head}), "--fail-on", condition)
+			if status != plugin.ExitYes || !regexp.MustCompile(c.want).MatchString(strings.Join(strings.Fields(out), " ")) {
+				t.Errorf("%s: exit code %d, want 1 with %s:\n%s%s", condition, status, c.want, out, errs)
+			}
+			if outage != "" && !strings.Contains(out, "GET http://old.books") {
+				t.Errorf("%s: the outage is missing:\n%s", condition, out)
+			}
+		}
+	}
+}
+
+func TestExampleHasAKnownClient(t *testing.T) {
+	names := []string{"ads", "blog", "chat", "docs", "pay"}
+	sidecar := writeMesh(t, []string{meshtest.Object("Sidecar", "books/default",
+		"egress: [{hosts: [istio-system/*]}], outboundTrafficPolicy: {mode: REGISTRY_ONLY}")})
+	for _, used := range names {
+		mesh := meshtest.Namespaces("books") + bookService("front", used+".books")
+		for _, name := range names {
+			mesh += bookService(name, "localhost")
+		}
+		args := []string{"diff", "--base", writeMesh(t, []string{mesh}), "-f", sidecar, "--fail-on", "lost"}
+		_, text, _ := run(t, args...)
+		_, comment, _ := run(t, append(args, "-o", "markdown")...)
+		example := regexp.MustCompile(`GET http://` + used + `\.books.*\n.*client: books/front`)
+		if !example.MatchString(text) || !example.MatchString(comment) || strings.Count(text, "GET ") != 1 {
+			t.Errorf("want one example, for %s:\n%s%s", used, text, comment)
+		}
+		for _, other := range names {
+			if regexp.MustCompile(`Also:.* `+other+`\.books:80`).MatchString(text) == (other == used) {
+				t.Errorf("Also must name exactly the hosts other than %s:\n%s", used, text)
+			}
+		}
+	}
+}

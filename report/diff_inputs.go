@@ -1,0 +1,108 @@
+package report
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+)
+
+// because joins changed inputs: by "or" those of which each may be the cause.
+func (v *diffView) because(inputs []*result.Input, by string) string {
+	const most = 3
+	texts := v.inputTexts(inputs)
+	if rest := len(texts) - most; rest > 0 {
+		texts = append(texts[:most:most], fmt.Sprintf("%d more", rest))
+	}
+	return strings.Join(texts, by)
+}
+
+// inputTexts tells of changed inputs, the first time with the fields that
+// changed; several that controllers write are one.
+func (v *diffView) inputTexts(inputs []*result.Input) []string {
+	type many struct{ kind, namespace, change string }
+	numbers := map[many]int{}
+	keyOf := func(in *result.Input) many { return many{in.Ref().Kind, in.Ref().Namespace, in.Change} }
+	for _, in := range inputs {
+		numbers[keyOf(in)]++
+	}
+	var out []string
+	for _, in := range inputs {
+		k := keyOf(in)
+		switch n := numbers[k]; {
+		case !slices.Contains(controlled, k.kind) || n == 1:
+			text := inputText(v.cited(in))
+			if !v.told[in.ID] {
+				v.told[in.ID] = true
+				text += fieldsText(in.Fields)
+			}
+			out = append(out, text)
+		case n > 1:
+			out = append(out, fmt.Sprintf("%d %ss in %s %s", n, k.kind, k.namespace, k.change))
+			numbers[k] = 0
+		}
+	}
+	return out
+}
+
+// controlled are the kinds that controllers write.
+var controlled = []string{"Pod", "ReplicaSet", "EndpointSlice", "Endpoints"}
+
+// inputText describes one changed input: "Sidecar shop/cart added (cart.yaml:3)".
+func inputText(in *result.Input) string {
+	text := in.Text
+	if in.Kind == result.InputObject {
+		text = refName(cmp.Or(in.Parameters, in.Ref())) + " " + changeText(in)
+		if source := in.Ref().Source; source.File != "" {
+			text += " (" + source.String() + ")"
+		}
+		if in.Text != "" {
+			text += " (" + in.Text + ")"
+		}
+	}
+	return text
+}
+
+// fieldsText tells which fields of an object changed, the first few.
+func fieldsText(fields []result.FieldChange) string {
+	const most = 3
+	var texts []string
+	for _, f := range fields[:min(most, len(fields))] {
+		texts = append(texts, cmp.Or(routeChangeText(f, fields), f.Path+": "+valueText(f.Before)+" -> "+valueText(f.After)))
+	}
+	if rest := len(fields) - most; rest > 0 {
+		texts = append(texts, count(rest, "more field", "more fields"))
+	}
+	if len(texts) == 0 {
+		return ""
+	}
+	return ": " + strings.Join(texts, "; ")
+}
+
+// valueText is a value of a field, cut if it is long.
+func valueText(value string) string {
+	const most = 60
+	if value == "" {
+		return "unset"
+	}
+	if r := []rune(value); len(r) > most {
+		var named struct{ Name string }
+		if json.Unmarshal([]byte(value), &named) == nil && named.Name != "" && len(named.Name) < most {
+			return named.Name + " {…}"
+		}
+		return string(r[:most]) + "…"
+	}
+	return value
+}
+
+// cited returns an input with the line that this report points to. The input can be nil.
+func (v *diffView) cited(in *result.Input) *result.Input {
+	if in != nil && v.citesEdits && in.EditedLine > 0 {
+		in = new(*in)
+		in.Head.Source.Line = in.EditedLine
+	}
+	return in
+}

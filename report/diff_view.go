@@ -1,0 +1,57 @@
+package report
+
+import (
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/reason"
+)
+
+// diffView looks things up in a Diff.
+type diffView struct {
+	*result.Diff
+	reasons   reason.List
+	inputs    map[string]*result.Input
+	groups    map[string]*result.DiffGroup
+	audiences map[string]*result.Audience
+	decides   map[string]bool // inputs because of which proxies come or go, or calls end otherwise, maybe in between
+	told      map[string]bool // inputs of which the fields that changed are told
+	clients   map[string]result.ClientGroup
+	accessOf  map[*result.CallChange][]*result.AccessChange
+
+	layout     diffLayout
+	stated     *nextStep // see condense; nil if the report gives every detail in full
+	citesEdits bool      // a cause has the edited line instead of the resource's first line
+}
+
+func viewOf(d *result.Diff) *diffView {
+	v := &diffView{
+		Diff: d, inputs: map[string]*result.Input{}, groups: map[string]*result.DiffGroup{}, audiences: map[string]*result.Audience{}, decides: map[string]bool{}, told: map[string]bool{},
+	}
+	v.reasons = reason.Recorded(d)
+	v.clients = d.ClientsByGroup()
+	v.indexAccess()
+	for _, list := range [][]result.OneSided{d.Gone, d.New} {
+		for i := range list {
+			for _, id := range list[i].Inputs {
+				v.decides[id] = true
+			}
+		}
+	}
+	for i := range d.Calls {
+		for _, id := range d.Calls[i].Causes {
+			v.decides[id] = true
+		}
+	}
+	for _, h := range d.Order.Hazards {
+		v.decides[h.First], v.decides[h.Then] = true, true
+	}
+	for i := range d.Inputs {
+		v.inputs[d.Inputs[i].ID] = &d.Inputs[i]
+	}
+	for i := range d.Groups {
+		v.groups[d.Groups[i].ID] = &d.Groups[i]
+	}
+	for i := range d.Audiences {
+		v.audiences[d.Audiences[i].ID] = &d.Audiences[i]
+	}
+	return v
+}
