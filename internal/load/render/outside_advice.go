@@ -63,10 +63,7 @@ func (a *OutsideAdvice) inclusionStep(files []UnusedFile, subject string) string
 	if a.HasGenerator {
 		return "make the command of --render print " + subject + ", or add " + subject + " with -f."
 	}
-	var inclusions []inclusion
-	for _, file := range files {
-		inclusions = append(inclusions, a.simplestInclusions(file)...)
-	}
+	inclusions := withApplications(a.simplestInclusions(files))
 	step := strings.Join(a.describe(inclusions), ", and ") + "."
 	switch {
 	case !slices.ContainsFunc(inclusions, inclusion.editsSettings):
@@ -84,6 +81,9 @@ func (a *OutsideAdvice) inclusionStep(files []UnusedFile, subject string) string
 // lacksNamespace reports a plain manifest whose route or policy would be checked in the environment's default namespace.
 func lacksNamespace(file UnusedFile) bool {
 	isPlain := slices.ContainsFunc(file.inclusions, func(in inclusion) bool {
+		if in.application != nil && !in.application.directories[path.Dir(file.Name)].IsZero() {
+			return true
+		}
 		return in.method == addManifests && slices.Contains([]string{file.Name, path.Dir(file.Name)}, in.path.String())
 	})
 	return isPlain && file.outside != nil && slices.ContainsFunc(file.outside.after, func(r outsideResource) bool {
@@ -92,13 +92,37 @@ func lacksNamespace(file UnusedFile) bool {
 }
 
 // simplestInclusions prefers the environment that needs no new setting.
-func (a *OutsideAdvice) simplestInclusions(file UnusedFile) []inclusion {
-	for _, other := range a.Unused {
-		if other.Name == file.Name && len(other.inclusions) > 0 && !slices.ContainsFunc(other.inclusions, inclusion.editsSettings) {
-			return other.inclusions
+func (a *OutsideAdvice) simplestInclusions(files []UnusedFile) (all []inclusion) {
+	simple := map[string][]inclusion{}
+	for _, other := range slices.Backward(a.Unused) {
+		if len(other.inclusions) > 0 && !slices.ContainsFunc(other.inclusions, inclusion.editsSettings) {
+			simple[other.Name] = other.inclusions
 		}
 	}
-	return file.inclusions
+	for _, file := range files {
+		inclusions, isSimple := simple[file.Name]
+		if !isSimple {
+			inclusions = file.inclusions
+		}
+		all = append(all, inclusions...)
+	}
+	return all
+}
+
+// withApplications adds the directories of each new application once, in no particular order.
+func withApplications(inclusions []inclusion) []inclusion {
+	all := slices.Clone(inclusions)
+	isAdded := map[*newApplication]bool{}
+	for _, in := range inclusions {
+		if in.application == nil || isAdded[in.application] {
+			continue
+		}
+		isAdded[in.application] = true
+		for _, dir := range in.application.directories {
+			all = append(all, inclusion{method: addManifests, path: dir})
+		}
+	}
+	return all
 }
 
 func (in inclusion) editsSettings() bool {

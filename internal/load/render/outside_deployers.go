@@ -23,8 +23,8 @@ func (c *Change) outermostDeployer(file source.Path) source.Path {
 func (c *Change) deployerOf(file source.Path) source.Path {
 	root := file.Root()
 	for _, dir := range withParents(root, file.Dir()) {
-		if deployer, isDeployed := c.outsideDeployers(root)[dir.From(root)]; isDeployed {
-			return root.Join(deployer)
+		if deployer, isDeployed := c.outsideDeployers(root)[dir.Key()]; isDeployed {
+			return root.At(deployer)
 		}
 	}
 	return source.Path{}
@@ -32,10 +32,10 @@ func (c *Change) deployerOf(file source.Path) source.Path {
 
 // outsideDeployers maps a directory to the changed, unread file with a controller that deploys it.
 func (c *Change) outsideDeployers(root source.Path) map[string]string {
-	if c.deployers != nil {
-		return c.deployers
+	if c.outside.deployers != nil {
+		return c.outside.deployers
 	}
-	c.deployers = map[string]string{}
+	c.outside.deployers = map[string]string{}
 	for _, name := range c.Files {
 		file := root.Join(name)
 		if !IsManifestName(name) || isSamplePath(file) || c.Head.analyzes(file) {
@@ -44,31 +44,36 @@ func (c *Change) outsideDeployers(root source.Path) map[string]string {
 		text, _ := file.Read() // a removed file deploys nothing
 		for _, doc := range source.Split(name, text) {
 			for _, dir := range deployedPaths(doc) {
-				c.deployers[root.Join(dir).From(root)] = name
+				c.outside.deployers[root.Join(dir).Key()] = file.Key()
 			}
 		}
 	}
-	return c.deployers
+	return c.outside.deployers
 }
 
-// deployedPaths returns the repository paths of a Flux Kustomization, a HelmRelease or an Argo CD Application.
-func deployedPaths(doc source.Document) []string {
-	type location struct{ Path string }
-	var controller struct {
-		Spec struct {
-			Path    string
-			Chart   struct{ Spec struct{ Chart string } }
-			Source  location
-			Sources []location
-		}
-	}
-	if !isController(doc) || doc.Decode(&controller) != nil {
+// deployedPaths returns the paths that a Flux Kustomization, a HelmRelease or an Argo CD Application can deploy from this repository.
+// That excludes the charts of Helm and OCI repositories. As in step.checkout, any Git repository with such a path can be a mirror.
+func deployedPaths(doc source.Document) (paths []string) {
+	if !isController(doc) {
 		return nil
 	}
-	spec := &controller.Spec
-	paths := []string{spec.Path, spec.Chart.Spec.Chart, spec.Source.Path}
-	for _, other := range spec.Sources {
-		paths = append(paths, other.Path)
+	// The readers report an invalid controller once an environment includes it.
+	switch doc.Kind {
+	case "Kustomization":
+		spec, _ := decodeSpec[fluxKustomizationSpec](&doc)
+		paths = append(paths, spec.Path)
+	case "HelmRelease":
+		spec, _ := decodeSpec[helmReleaseSpec](&doc)
+		if chart := &spec.Chart.Spec; chart.isPath() {
+			paths = append(paths, chart.Chart)
+		}
+	case "Application":
+		spec, _ := decodeSpec[argoSources[argoSource]](&doc)
+		for _, from := range spec.list() {
+			if from.chartReference().Name == "" {
+				paths = append(paths, from.Path)
+			}
+		}
 	}
 	return slices.DeleteFunc(paths, func(name string) bool { return name == "" })
 }

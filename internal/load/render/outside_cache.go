@@ -1,0 +1,26 @@
+package render
+
+// outsideCache has what the files outside the environments share, because a change can add thousands of them.
+// Each path is a source.Path.Key, because the Paths of different calls of Open are not equal. The zero value is ready to use.
+type outsideCache struct {
+	deployers    map[string]string // see outsideDeployers
+	references   byPath[kustomizationReferences]
+	changedUsers map[string][]string
+	nearbyUsers  byPath[map[string][]string]
+	partlyRead   byPath[bool]
+	applications byPath[*newApplication]
+}
+
+type byPath[V any] map[string]V
+
+func (m *byPath[V]) get(key string, compute func() V) V {
+	if *m == nil {
+		*m = byPath[V]{}
+	}
+	value, isKnown := (*m)[key]
+	if !isKnown {
+		value = compute()
+		(*m)[key] = value
+	}
+	return value
+}
