@@ -3,11 +3,14 @@ package render
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"regexp"
 	"slices"
 	"strings"
+
+	"sigs.k8s.io/yaml"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
@@ -48,13 +51,7 @@ func (t *templateInputs) addTemplate(text []byte) bool {
 	}
 	known := len(t.variables)
 	for _, doc := range source.Cut("", text) {
-		switch {
-		case !hasTemplateSyntax(doc.Text), bytes.Contains(doc.Text, []byte("kind: CustomResourceDefinition")), isInjectorConfig(&doc):
-		case DeclaresTraffic(doc.Text), declaresService.Match(doc.Text):
-			t.addVariables(source.Significant(string(doc.Text)))
-		case declaresWorkload.Match(doc.Text):
-			t.addVariables(workloadText(&doc))
-		}
+		t.addVariables(trafficText(&doc))
 	}
 	if len(t.variables) > known || DeclaresTraffic(text) && bytes.Contains(text, []byte("{%")) {
 		t.addVariables(source.Statements(string(text))) // they can enclose other documents
@@ -62,17 +59,46 @@ func (t *templateInputs) addTemplate(text []byte) bool {
 	return len(t.variables) > known
 }
 
-// isInjectorConfig recognizes the ConfigMap with the templates that istiod evaluates for sidecars and gateways.
-func isInjectorConfig(doc *source.Document) bool {
-	const name = "istio-sidecar-injector"
+// trafficText returns the part of a document in which a variable of the repository can affect traffic.
+func trafficText(doc *source.Document) string {
+	if !hasTemplateSyntax(doc.Text) || bytes.Contains(doc.Text, []byte("kind: CustomResourceDefinition")) {
+		return ""
+	}
+	settings, isInjector := injectorSettings(doc)
+	switch {
+	case isInjector:
+		return settings
+	case DeclaresTraffic(doc.Text), declaresService.Match(doc.Text):
+		return source.Significant(string(doc.Text))
+	case declaresWorkload.Match(doc.Text):
+		return workloadText(doc)
+	}
+	return ""
+}
+
+// injectorSettings returns the sidecar injector's ConfigMap without the templates, which istiod evaluates.
+// It recognizes the ConfigMap by its content (Config in Istio's pkg/kube/inject/inject.go).
+func injectorSettings(doc *source.Document) (text string, isInjector bool) {
 	var object struct {
-		Kind     string
-		Metadata struct{ Name string }
+		Kind string
+		Data struct{ Config, Values string }
 	}
-	if !bytes.Contains(doc.Text, []byte(name)) || doc.Decode(&object) != nil {
-		return false
+	if !bytes.Contains(doc.Text, []byte("templates:")) || doc.Decode(&object) != nil || object.Kind != "ConfigMap" {
+		return "", false
 	}
-	return object.Kind == "ConfigMap" && strings.HasPrefix(object.Metadata.Name, name)
+	var config, values map[string]any
+	err := yaml.Unmarshal([]byte(object.Data.Config), &config)
+	_, hasTemplates := config["templates"].(map[string]any)
+	if err != nil || !hasTemplates {
+		return "", false
+	}
+	delete(config, "templates")
+	delete(config, "template")
+	if json.Unmarshal([]byte(object.Data.Values), &values) != nil { // an unquoted variable is not JSON
+		return fmt.Sprintln(config, object.Data.Values), true
+	}
+	delete(values, "sidecarInjectorWebhook") // it repeats config, including custom templates
+	return fmt.Sprintln(config, values), true
 }
 
 func hasTemplateSyntax(text []byte) bool {
