@@ -10,7 +10,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/discovery"
 )
 
@@ -26,22 +25,13 @@ const (
 
 // Finder finds causes in one mesh. It is not safe for use by several goroutines at once.
 type Finder struct {
-	mesh     *mesh.Mesh
-	ways     *follow.Follower
-	asked    *asked             // nil: no gates are known beforehand
-	combined *snapshot.Snapshot // cached by allClusters
+	mesh  *mesh.Mesh
+	ways  *follow.Follower
+	asked *asked // nil: no gates are known beforehand
 }
 
 // New makes a Finder that predicts what proxies are sent with ways, which is the mesh's.
 func New(m *mesh.Mesh, ways *follow.Follower) *Finder { return &Finder{mesh: m, ways: ways} }
-
-// allClusters returns the resources of all clusters as one snapshot.
-func (f *Finder) allClusters() *snapshot.Snapshot {
-	if f.combined == nil {
-		f.combined = f.mesh.Snapshot.Combined()
-	}
-	return f.combined
-}
 
 // Scope is what a proxy sees of the mesh; nil: there is no proxy.
 func (f *Finder) Scope(p *mesh.Proxy) *scope.Scope {
@@ -132,13 +122,17 @@ func NoPort(svc *mesh.Service, port int) result.Cause {
 
 // Unread is a host that is not in the registry: maybe istiod does not read its namespace.
 func (f *Finder) Unread(view *mesh.View, host string) result.Cause {
-	for i := range f.allClusters().Services {
-		svc := &f.allClusters().Services[i]
-		if !strings.HasPrefix(host, svc.Name) {
-			continue
-		}
-		if full := view.KubernetesHost(svc.Name, svc.Namespace); (full == host || strings.HasPrefix(full, host+".") && strings.Contains(host, ".")) && !view.Selected(svc.Namespace) {
-			return *discovery.Unselected(view, &svc.Meta)
+	for _, cluster := range f.mesh.Snapshot.Clusters() {
+		for i := range cluster.Services {
+			svc := &cluster.Services[i].Meta
+			if !strings.HasPrefix(host, svc.Name) || view.Selected(svc.Namespace) {
+				continue
+			}
+			full := view.KubernetesHost(svc.Name, svc.Namespace)
+			isNamed := full == host || strings.HasPrefix(full, host+".") && strings.Contains(host, ".")
+			if isNamed {
+				return *discovery.Unselected(view, svc)
+			}
 		}
 	}
 	return result.Cause{Word: UnknownHost, Text: "no Service or ServiceEntry defines " + host}

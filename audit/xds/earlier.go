@@ -86,9 +86,9 @@ type reuse struct {
 	editsOnlyHTTP bool // see editsOnlyHTTPRoutes
 }
 
-type proxyName struct{ namespace, name string }
+type proxyName struct{ cluster, namespace, name string }
 
-func nameOf(p *mesh.Proxy) proxyName { return proxyName{p.Namespace, p.Name} }
+func nameOf(p *mesh.Proxy) proxyName { return proxyName{p.ClusterName(), p.Namespace, p.Name} }
 
 type earlierScope struct {
 	*ScopeResult

@@ -41,9 +41,11 @@ type List struct {
 	Kept    Kept         // by all changed resources
 	// Relocate gives a reference to the base its file and line in the head. It is nil if no resource has moved.
 	Relocate func(result.Ref) result.Ref
-	// CoversConfig reports that nothing else differs that istiod reads, such as an override or a remote cluster.
+	// CoversConfig reports that the mesh has one cluster, and that nothing else differs that istiod reads, such as an override.
 	// Complete reports that the revisions also lack the same input.
 	CoversConfig, Complete bool
+	// OnlyRoutes reports that nothing but routes differs in any cluster, and that the revisions lack the same input.
+	OnlyRoutes bool
 }
 
 // Between returns the edits between two revisions, or the zero List if an audit lacks its objects.
@@ -55,8 +57,11 @@ func compare(base, head *Revision) List {
 	if NoShortcuts || len(base.audit.Objects) == 0 || len(head.audit.Objects) == 0 {
 		return List{}
 	}
-	l, moved := List{Kept: ^Kept(0), CoversConfig: sameSettings(base.snapshot, head.snapshot)}, map[result.Ref]result.Ref{}
-	l.Complete = l.CoversConfig && sameBesideObjects(base.snapshot, head.snapshot)
+	hasSameSettings := inEachCluster(base.snapshot, head.snapshot, sameSettings)
+	isComplete := hasSameSettings && inEachCluster(base.snapshot, head.snapshot, sameBesideObjects)
+	hasOneCluster := len(base.snapshot.Remotes) == 0
+	l := List{Kept: ^Kept(0), CoversConfig: hasOneCluster && hasSameSettings, Complete: hasOneCluster && isComplete}
+	moved := map[result.Ref]result.Ref{}
 	for x, y := range xdslist.Merge(base.audit.Objects, head.audit.Objects, xdslist.CompareObjects) {
 		if x != nil && y != nil && x.Ref != y.Ref {
 			moved[x.Ref] = y.Ref
@@ -71,14 +76,19 @@ func compare(base, head *Revision) List {
 	if len(moved) > 0 {
 		l.Relocate = func(ref result.Ref) result.Ref { return cmp.Or(moved[ref], ref) }
 	}
+	l.OnlyRoutes = isComplete && l.Kept.Has(ByRoute)
 	return l
+}
+
+// inEachCluster reports whether two meshes have the same clusters, and both revisions of each pass a test.
+func inEachCluster(base, head *snapshot.Snapshot, same func(x, y *snapshot.Snapshot) bool) bool {
+	return same(base, head) && slices.EqualFunc(base.Remotes, head.Remotes, func(x, y snapshot.Remote) bool {
+		return x.Name == y.Name && same(x.Snapshot, y.Snapshot)
+	})
 }
 
 // sameSettings compares the input of the prediction that the objects' digests do not cover.
 func sameSettings(x, y *snapshot.Snapshot) bool {
-	if len(x.Remotes)+len(y.Remotes) > 0 { // results are reused only in a single cluster
-		return false
-	}
 	return x.Partial == y.Partial && reflect.DeepEqual(x.Overrides, y.Overrides) && reflect.DeepEqual(x.CRDs, y.CRDs) &&
 		maps.EqualFunc(x.Balancers, y.Balancers, slices.Equal) && maps.Equal(x.Unhealthy, y.Unhealthy) &&
 		slices.EqualFunc(x.Namespaces, y.Namespaces, func(a, b snapshot.Namespace) bool {
@@ -100,11 +110,12 @@ func gatewayAddresses(snap *snapshot.Snapshot) map[snapshot.Key]string {
 	return addresses
 }
 
-// sameBesideObjects reports whether two snapshots are equal in everything but their tables of objects, such as overrides and gaps.
+// sameBesideObjects reports whether two clusters are equal in everything but their tables of objects, such as overrides and gaps.
 func sameBesideObjects(base, head *snapshot.Snapshot) bool {
 	all := func(*snapshot.Meta) bool { return true }
 	rest := func(s snapshot.Snapshot) reflect.Value {
 		s.Pods, s.Slices = nil, nil // With would allocate room for them
+		s.Remotes = nil
 		return reflect.ValueOf(*s.With(all, &snapshot.Snapshot{}))
 	}
 	x, y := rest(*base), rest(*head)

@@ -20,8 +20,12 @@ func ReplacesSidecars(base, head *snapshot.Snapshot) bool {
 	}
 	restored := *head
 	restored.Sidecars = base.Sidecars
+	return isShallowCopy(base, &restored)
+}
+
+func isShallowCopy(base, head *snapshot.Snapshot) bool {
 	x := reflect.ValueOf(base).Elem()
-	y := reflect.ValueOf(restored)
+	y := reflect.ValueOf(head).Elem()
 	for i := range x.NumField() {
 		if !isCopy(x.Field(i), y.Field(i)) {
 			return false
