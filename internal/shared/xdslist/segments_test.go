@@ -96,6 +96,24 @@ func TestPairsOmitOnlyEqualResources(t *testing.T) {
 	}
 }
 
+func TestPairsReturnEachDifferenceAtLeastOnce(t *testing.T) {
+	same := func(x, y *result.Resource) bool { return x.Bytes == y.Bytes }
+	pairs := xdslist.Pairs[result.Resource]{OnlyNew: true}
+	returned := map[[2]*result.Resource]bool{}
+	heads := similarLists(4, 20)
+	for i, base := range similarLists(3, 20) {
+		for old, current := range xdslist.ByName(pairs.Candidates(base, heads[i], xdslist.NameOf, same)) {
+			returned[[2]*result.Resource{old, current}] = true
+		}
+		for old, current := range xdslist.ByName(base, heads[i]) {
+			differs := old == nil || current == nil || !same(old, current)
+			if differs && !returned[[2]*result.Resource{old, current}] {
+				t.Fatalf("pair %d: no call returned %v and %v", i, old, current)
+			}
+		}
+	}
+}
+
 func TestRecentKeepsOnlyTheLastLists(t *testing.T) {
 	var recent xdslist.Recent
 	computed := 0
