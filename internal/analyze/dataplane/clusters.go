@@ -19,6 +19,7 @@ import (
 // newCluster returns a Network that shares the proxy configurations of n.
 func (n *Network) newCluster(name string, c *mesh.Cluster) *Network {
 	other := *n
+	other.replicas = nil
 	other.setCluster(name, c)
 	return &other
 }

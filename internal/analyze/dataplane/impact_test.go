@@ -38,8 +38,8 @@ func auditedNetworks(t *testing.T, texts ...string) (networks []auditedNetwork) 
 	return networks
 }
 
-// checkImpact compares the fingerprints of all clients for each Service port that the Impact spares.
-// It returns the names of those Services.
+// checkImpact compares the fingerprints of all clients for each port of a Service or ServiceEntry that the Impact spares.
+// It returns the names of those resources.
 func checkImpact(t *testing.T, base, head auditedNetwork) (spared []string) {
 	t.Helper()
 	impact, sources := impactOf(base, head), []dataplane.Source{{}}
@@ -50,21 +50,29 @@ func checkImpact(t *testing.T, base, head auditedNetwork) (spared []string) {
 			sources = append(sources, source)
 		}
 	}
-	for _, svc := range head.Services() {
-		for _, port := range head.DeclaredPorts(svc) {
-			if !impact.Spares(head.Host(svc), port.Number) {
-				continue
-			}
-			spared = append(spared, svc.Name)
-			for _, source := range sources {
-				for _, scheme := range []dataplane.Scheme{dataplane.HTTP, dataplane.TCP, dataplane.TLS} {
-					r := dataplane.Request{Source: source, Scheme: scheme, Host: head.Host(svc), Port: port.Number}
-					before, _ := base.Fingerprint(r)
-					if after, err := head.Fingerprint(r); err != nil || before.Digest != after.Digest {
-						t.Fatalf("%s is spared, but the fingerprint of %+v differs (error: %v)", svc.Name, r, err)
-					}
+	check := func(name, host string, port int) {
+		if !impact.Spares(host, port) {
+			return
+		}
+		spared = append(spared, name)
+		for _, source := range sources {
+			for _, scheme := range []dataplane.Scheme{dataplane.HTTP, dataplane.TCP, dataplane.TLS} {
+				r := dataplane.Request{Source: source, Scheme: scheme, Host: host, Port: port}
+				before, _ := base.Fingerprint(r)
+				if after, err := head.Fingerprint(r); err != nil || before.Digest != after.Digest {
+					t.Fatalf("%s is spared, but the fingerprint of %+v differs (error: %v)", name, r, err)
 				}
 			}
+		}
+	}
+	for _, svc := range head.Services() {
+		for _, port := range head.DeclaredPorts(svc) {
+			check(svc.Name, head.Host(svc), port.Number)
+		}
+	}
+	for _, entry := range head.Mesh.Snapshot.ServiceEntries {
+		for _, port := range entry.Spec.GetPorts() {
+			check(entry.Name, entry.Spec.GetHosts()[0], int(port.GetNumber()))
 		}
 	}
 	return spared
@@ -131,7 +139,20 @@ func TestImpactFollowsIndirectPaths(t *testing.T) {
 			"http: [{route: [{destination: {host: "+to+", port: {number: 80}}}]}]")
 	}
 	const b = "b.shop.svc.cluster.local"
+	entry := func(name, more string) string {
+		return object("ServiceEntry", "shop/"+name, "hosts: ["+name+".example.com], resolution: DNS",
+			"ports: [{name: tls, number: 443, protocol: TLS}]"+more)
+	}
+	endpoint := func(address string) string {
+		return entry("x", ", endpoints: [{address: "+address+", ports: {tls: 80}}]") + entry("z", "")
+	}
 	for name, c := range map[string]struct{ objects, spared string }{
+		"external endpoint":  {endpoint("origin.example.com"), "a c x z"},
+		"qualified endpoint": {endpoint(b), "a c z"},
+		"short endpoint":     {endpoint("b.shop"), "a c z"},
+		"partial endpoint":   {endpoint("b.shop.svc"), "a c z"},
+		"wildcard server name": {entry("x", "") + entry("z", "") + object("VirtualService", "shop/x", "hosts: ['*.example.com']",
+			"tls: [{match: [{sniHosts: ['*.example.com']}], route: [{destination: {host: b, port: {number: 80}}}]}]"), "a c"},
 		"none":           {"", "a c"},
 		"route":          {route("a", "b"), "c"},
 		"wildcard route": {route("*.shop.svc.cluster.local", "b"), ""},

@@ -56,3 +56,13 @@ func TestSharedZonesChangeNoReport(t *testing.T) {
 	company := bigmesh.SmallLivedIn.Company()
 	checkShortcuts(t, company.Manifests, company.Traffic, Options{SidecarsOnly: true})
 }
+
+func TestHiddenServicesChangeNoReport(t *testing.T) {
+	meshtest.ShareShortLists(t)
+	alias := object("Service", "shop/nodes", "type: ExternalName, externalName: kubelet.ops.svc.cluster.local")
+	entry := object("ServiceEntry", "shop/nodes", "hosts: [api.nodes.example], resolution: DNS, "+
+		"endpoints: [{address: kubelet.ops.svc.cluster.local}], ports: [{name: tcp, number: 10250, protocol: TCP}]")
+	for _, others := range []string{"", alias, entry} {
+		checkShortcuts(t, baseMesh()+meshConfig("{}")+nodeService("ops/kubelet", 10250, "")+others, webToA, Options{})
+	}
+}
