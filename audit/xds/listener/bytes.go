@@ -3,6 +3,7 @@ package listener
 import (
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	tracev3 "github.com/envoyproxy/go-control-plane/envoy/config/trace/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
@@ -36,6 +37,21 @@ type tagged struct {
 	// conventional says that the tracing provider names proxies by
 	// OpenTelemetry's conventions.
 	conventional bool
+	// last caches the latest result of bytesFor, which several builders can call concurrently.
+	last atomic.Pointer[sizedBytes]
+}
+
+type sizedBytes struct {
+	own   Sizes
+	bytes int64
+}
+
+func (t *tagged) equal(other *tagged) bool {
+	sameSite := func(x, y tagSite) bool {
+		return x.tags == y.tags && slices.Equal(x.sizes, y.sizes) && slices.Equal(x.provider, y.provider)
+	}
+	sameSizes := t.bytes == other.bytes && t.own == other.own
+	return sameSizes && t.conventional == other.conventional && slices.EqualFunc(t.sites, other.sites, sameSite)
 }
 
 // Sizes are the sizes of the fields that carry a proxy's own values.
@@ -55,6 +71,18 @@ func SizesOf(p *mesh.Proxy) Sizes {
 
 // bytesFor is the listener's bytes with a proxy's own values.
 func (t *tagged) bytesFor(own Sizes) int64 {
+	if len(t.sites) == 0 {
+		return t.bytes
+	}
+	last := t.last.Load()
+	if last == nil || last.own != own {
+		last = &sizedBytes{own, t.computeBytes(own)}
+		t.last.Store(last)
+	}
+	return last.bytes
+}
+
+func (t *tagged) computeBytes(own Sizes) int64 {
 	bytes := t.bytes
 	tags, service := t.growth(own)
 	if tags == 0 && service == 0 {
