@@ -96,7 +96,7 @@ lint-modules: ## Lint new code in the conformance and e2e modules
 	  (cd $$module && $$linter run --enable $(STRICT) --new-from-rev $(RELEASE)) || exit 1; done
 
 # Each release keeps the Go API of the previous one, so the latest release covers them all.
-API_RELEASE := b0f86aaf
+API_RELEASE := c8aff4b8
 
 bin/api/%.zip:
 	mkdir -p bin/api && apidiff=$$($(TOOL) -n apidiff) && source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && \
@@ -356,12 +356,12 @@ bin/releases/%:
 
 SERVICES ?= 4000 10000
 NODES    ?= 360
-TASKS    ?= sidecars|route
+TASKS    ?= sidecars|route|lint
 
 .PHONY: bench-release
 bench-release: build bin/releases/$(API_RELEASE) ## Compare time and memory with the last release (select with SERVICES, NODES and TASKS)
 	BIGMESH_PLUGIN='$(CURDIR)/$(BIN)' BIGMESH_REFERENCE='$(CURDIR)/bin/releases/$(API_RELEASE)' BIGMESH_SERVICES='$(SERVICES)' \
-	  BIGMESH_NODES='$(NODES)' $(GO) test -vet=off -run - -bench '(Company|LivedIn)/./(habits|nodes)/($(TASKS))' -benchtime 1x -timeout 2h ./internal/dev/bigmesh
+	  BIGMESH_NODES='$(NODES)' $(GO) test -vet=off -run - -bench '(Company|LivedIn)/./(habits|nodes|ambient|multicluster)/($(TASKS))' -benchtime 1x -timeout 2h ./internal/dev/bigmesh
 
 clean:
 	rm -rf bin dist conformance/bin e2e/bin

@@ -34,9 +34,8 @@ func installation(cluster string, primary bool, gatewayAddress string) (text str
 		"servers: [{port: {number: 15443, name: tls, protocol: TLS}, tls: {mode: AUTO_PASSTHROUGH}, hosts: ['*.local']}]")
 }
 
-// twoClusters joins two clusters that have the same pod names and the same addresses.
-func twoClusters(t *testing.T, east, west *snapshot.Snapshot) revision {
-	t.Helper()
+// joinClusters joins two clusters that have the same pod names and the same addresses.
+func joinClusters(east, west *snapshot.Snapshot) *snapshot.Snapshot {
 	west.MarkRemote("west")
 	for i := range west.Pods {
 		for j := 0; west.Pods[i].Proxy != nil && j < len(west.Pods[i].Proxy.Env); j++ {
@@ -45,7 +44,12 @@ func twoClusters(t *testing.T, east, west *snapshot.Snapshot) revision {
 			}
 		}
 	}
-	computed, err := audit.Compute(east.WithCluster("west", west), audit.Options{Details: true, Messages: true})
+	return east.WithCluster("west", west)
+}
+
+func twoClusters(t *testing.T, east, west *snapshot.Snapshot) revision {
+	t.Helper()
+	computed, err := audit.Compute(joinClusters(east, west), audit.Options{Details: true, Messages: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -52,19 +52,24 @@ func completeDiff(t *testing.T, base, head *snapshot.Snapshot, noShortcuts bool)
 	return strings.Split(text.String(), "\n")
 }
 
+// separateFiles gives each resource its own file, because lint has a focus only if the changed file contains little else.
+func separateFiles(snapshots []*snapshot.Snapshot) {
+	for _, snap := range snapshots {
+		for _, table := range snap.Tables() {
+			for meta := range table.All() {
+				meta.Source = result.Source{File: meta.Kind + "/" + meta.Namespace + "/" + meta.Name}
+			}
+		}
+	}
+}
+
 func TestShortcutsChangeNoReport(t *testing.T) {
 	for i := range uint64(max(editCount()/16, 3)) {
 		m := randomMesh(*firstSeed + i)
 		sides := meshtest.Load(t, m.String(), m.Edit().String(), m.EditKinds("VirtualService").String(),
 			m.EditKinds("AuthorizationPolicy").String(), m.String(), m.EditKinds("Sidecar").String())
 		sides[4].Overrides.IstioVersion = "1.30.3"
-		for _, snap := range sides { // lint has a focus only if the changed file contains little else
-			for _, table := range snap.Tables() {
-				for meta := range table.All() {
-					meta.Source = result.Source{File: meta.Kind + "/" + meta.Namespace + "/" + meta.Name}
-				}
-			}
-		}
+		separateFiles(sides)
 		for edit, head := range sides[1:] {
 			checkShortcuts(t, fmt.Sprintf("seed %d, edit %d", *firstSeed+i, edit), sides[0], head)
 		}
@@ -131,13 +136,15 @@ func TestShortcutsChangeNoReportOfLivedInCluster(t *testing.T) {
 	}
 }
 
-func checkShortcuts(t *testing.T, name string, base, head *snapshot.Snapshot) {
+// checkShortcuts returns the headline of the report.
+func checkShortcuts(t *testing.T, name string, base, head *snapshot.Snapshot) string {
 	t.Helper()
 	got, want := completeDiff(t, base, head, false), completeDiff(t, base, head, true)
 	for line := range min(len(got), len(want)) { // the last line of a report is unique
 		if from := max(0, line-12); got[line] != want[line] {
 			t.Errorf("%s: got %v, want it to end with %s", name, got[from:line+1], want[line])
-			return
+			break
 		}
 	}
+	return got[0]
 }

@@ -15,6 +15,7 @@ type Company struct {
 	Habits, Control string
 	Traffic         string // every call, as CSV
 	Route           string // a harmless edit of one VirtualService
+	Remote          string // the manifests of the cluster RemoteCluster; can be empty
 }
 
 // NewCompany generates a mesh of at least 30 services. The same seed generates the same mesh.
@@ -42,6 +43,7 @@ type companyWriter struct {
 	*callGraph
 	manifests, traffic strings.Builder
 	edit               string
+	topology
 }
 
 func manifest(kind string, app *application, spec string) string {
@@ -49,7 +51,7 @@ func manifest(kind string, app *application, spec string) string {
 	switch kind {
 	case "Service":
 		version = "v1"
-	case "Deployment", "StatefulSet":
+	case "Deployment", "StatefulSet", "DaemonSet":
 		version = "apps/v1"
 	case "HTTPRoute":
 		version = "gateway.networking.k8s.io/v1"
@@ -99,7 +101,7 @@ func (w *companyWriter) controlPlane(settings string) {
 		"data: {mesh: '{accessLogFile: /dev/stdout, defaultProviders: {metrics: [prometheus]}" + settings + "}'}\n")
 	istiod := &application{namespace: "istio-system", name: "istiod"}
 	w.workload(istiod, "", 5, "istio.io/rev: default",
-		"name: discovery, image: 'istio/pilot:1.31.0', args: [discovery], resources: {limits: {memory: 16Gi}}")
+		"name: discovery, image: 'istio/pilot:1.31.0', args: [discovery], resources: {limits: {memory: 16Gi}}"+w.istiodEnv)
 	w.addf("Service", istiod, "selector: {app: istiod}, ports: [{name: https-dns, port: 15012}]")
 	w.addf("PeerAuthentication", &application{namespace: "istio-system", name: "default"}, "mtls: {mode: STRICT}")
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -45,10 +46,14 @@ func BenchmarkCompany(b *testing.B) {
 }
 
 // BenchmarkLivedIn is like BenchmarkCompany, for a cluster with zones, tracing and endpoints on every node. BIGMESH_NODES lists the sizes.
+// The ambient cluster, and each of the two primaries, has a third of those nodes.
 func BenchmarkLivedIn(b *testing.B) {
 	w := newWorkspace(b)
 	for _, nodes := range sizesFrom(b, "BIGMESH_NODES", "360") {
 		b.Run(fmt.Sprint(nodes, "/nodes"), func(b *testing.B) { w.scopeCompany(b, bigmesh.NewLivedIn(nodes).Company(), "") })
+		third := bigmesh.NewLivedIn(max(nodes/3, 1))
+		b.Run(fmt.Sprint(third.Nodes, "/ambient"), func(b *testing.B) { w.scopeCompany(b, third.Ambient(), "", "route", "lint") })
+		b.Run(fmt.Sprint(2*third.Nodes, "/multicluster"), func(b *testing.B) { w.scopeCompany(b, third.TwoPrimaries(), "", "route", "lint") })
 	}
 }
 
@@ -64,7 +69,8 @@ func sizesFrom(b *testing.B, variable, defaults string) (sizes []int) {
 	return sizes
 }
 
-func (w *workspace) scopeCompany(b *testing.B, company bigmesh.Company, additions string) {
+// scopeCompany runs the named tasks, or all of them.
+func (w *workspace) scopeCompany(b *testing.B, company bigmesh.Company, additions string, tasks ...string) {
 	w.write(b, "mesh.yaml", company.Manifests+additions)
 	w.write(b, "traffic.csv", company.Traffic)
 	w.write(b, "route.yaml", company.Route)
@@ -72,7 +78,12 @@ func (w *workspace) scopeCompany(b *testing.B, company bigmesh.Company, addition
 	if reference := os.Getenv("BIGMESH_REFERENCE"); reference != "" {
 		programs = append(programs, reference)
 	}
-	w.run(b, programs[len(programs)-1], "snapshot -f mesh.yaml -o before.snap") // an earlier build cannot read a newer format
+	save := "snapshot -f mesh.yaml -o before.snap"
+	if company.Remote != "" {
+		w.write(b, "remote.yaml", company.Remote)
+		save += " --remote " + bigmesh.RemoteCluster + "=remote.yaml"
+	}
+	w.run(b, programs[len(programs)-1], save) // an earlier build cannot read a newer format
 	const (
 		suggest = "suggest --traffic traffic.csv -f before.snap --update sidecars.yaml --per "
 		diff    = "diff --fail-on lost --base before.snap -f "
@@ -91,7 +102,9 @@ func (w *workspace) scopeCompany(b *testing.B, company bigmesh.Company, addition
 			{"check", "suggest --traffic traffic.csv -f after.snap --check"},
 		}},
 	} {
-		b.Run(task.name, func(b *testing.B) { w.measureTask(b, programs, task.steps) })
+		if len(tasks) == 0 || slices.Contains(tasks, task.name) {
+			b.Run(task.name, func(b *testing.B) { w.measureTask(b, programs, task.steps) })
+		}
 	}
 }
 

@@ -12,23 +12,33 @@ type LivedIn struct {
 	Nodes, Teams int
 	// Applications and Partners are the Services and the public ServiceEntries of each team. All four numbers must be positive.
 	Applications, Partners int
+	// Functions are the routed Services of each team that have several ports without a protocol. Every second one is scaled to zero.
+	Functions int
+	// Agents are further headless Services with an endpoint on each node.
+	Agents int
 }
 
 // NewLivedIn returns a cluster in which the number of teams grows with the nodes. The proportions are assumptions.
 func NewLivedIn(nodes int) LivedIn {
-	return LivedIn{Nodes: nodes, Teams: max(nodes/8, 1), Applications: 6, Partners: 16}
+	return LivedIn{Nodes: nodes, Teams: max(nodes/8, 1), Applications: 8, Partners: 16, Functions: 4, Agents: 3}
 }
 
 // SmallLivedIn is large enough for namespaces and zones to share listeners, and small enough to compare with unshared predictions.
 var SmallLivedIn = LivedIn{Nodes: 6, Teams: 4, Applications: 2, Partners: 1}
 
 // Company generates the cluster. It has neither Habits nor Control.
-func (l LivedIn) Company() Company {
-	w := &companyWriter{}
+func (l LivedIn) Company() Company { return l.generate(topology{}) }
+
+func (l LivedIn) generate(t topology) Company {
+	w := &companyWriter{topology: t}
 	w.traffic.WriteString("namespace,workload,host\n")
 	w.nodes(l.Nodes)
 	collector := w.tracedPlatform()
 	w.nodeServices(l.Nodes)
+	for i := range l.Agents {
+		agent := &application{namespace: "monitoring", name: fmt.Sprint("agent-", i)}
+		w.nodeService(agent, fmt.Sprintf("{name: metrics, port: %d}", 9200+i), l.Nodes)
+	}
 	for i := range l.Teams {
 		w.team(l, i, collector)
 	}
@@ -49,9 +59,9 @@ func (w *companyWriter) tracedPlatform() *application {
 		w.addNamespace(name, "")
 	}
 	collector := &application{namespace: "monitoring", name: "otel-collector", protocol: "grpc", port: 4317}
-	w.addNamespace("istio-system", "")
+	w.addNamespace("istio-system", w.networkLabel)
 	const provider = ", extensionProviders: [{name: otel, opentelemetry: {service: %s, port: %d}}]"
-	w.controlPlane(fmt.Sprintf(provider, collector.host(), collector.port))
+	w.controlPlane(fmt.Sprintf(provider, collector.host(), collector.port) + w.meshSettings)
 	w.addf("Telemetry", &application{namespace: "istio-system", name: "default"}, "tracing: [{providers: [{name: otel}]}]")
 	w.plainService(collector, 2, 0)
 	return collector
@@ -109,7 +119,10 @@ func teamApplication(team, i int) *application {
 // every second one a private host.
 func (w *companyWriter) team(l LivedIn, number int, collector *application) {
 	first := teamApplication(number, 0)
-	w.addNamespace(first.namespace, "istio-injection: enabled")
+	w.teamNamespace(first.namespace, number)
+	for i := range l.Functions {
+		w.function(&application{namespace: first.namespace, name: fmt.Sprint("function-", i), node: nodeName(i % l.Nodes)}, i%2)
+	}
 	var dependencies []*application
 	const entry = "hosts: [%s], resolution: DNS, ports: [{number: 443, name: tls, protocol: TLS}]"
 	for i := range l.Partners {
@@ -136,4 +149,11 @@ func (w *companyWriter) team(l LivedIn, number int, collector *application) {
 	const route = "hosts: [%s], http: [{route: [{destination: {host: %[1]s}}], timeout: %ds}]"
 	w.addf("VirtualService", first, route, first.host(), 10)
 	w.edit = manifest("VirtualService", first, fmt.Sprintf(route, first.host(), 20))
+}
+
+func (w *companyWriter) function(app *application, replicas int) {
+	w.addf("Service", app, "selector: {app: %s}, ports: [{name: http, port: 80}, {name: admin, port: 8022}, "+
+		"{name: metrics, port: 9090}, {name: autoscaler, port: 9091}]", app.name)
+	w.workload(app, "", replicas, "version: v1", "name: app, image: '"+app.name+":1.0'")
+	w.addf("VirtualService", app, "hosts: [%s], http: [{route: [{destination: {host: %[1]s, port: {number: 80}}}]}]", app.host())
 }
