@@ -16,11 +16,13 @@ type LivedIn struct {
 	Functions int
 	// Agents are further headless Services with an endpoint on each node.
 	Agents int
+	// TunedTeams have their own tracing settings, so they share no HTTP listeners with other teams.
+	TunedTeams int
 }
 
 // NewLivedIn returns a cluster in which the number of teams grows with the nodes. The proportions are assumptions.
 func NewLivedIn(nodes int) LivedIn {
-	return LivedIn{Nodes: nodes, Teams: max(nodes/8, 1), Applications: 8, Partners: 16, Functions: 4, Agents: 3}
+	return LivedIn{Nodes: nodes, Teams: max(nodes/8, 1), Applications: 8, Partners: 16, Functions: 6, Agents: 3, TunedTeams: 5}
 }
 
 // SmallLivedIn is large enough for namespaces and zones to share listeners, and small enough to compare with unshared predictions.
@@ -120,6 +122,9 @@ func teamApplication(team, i int) *application {
 func (w *companyWriter) team(l LivedIn, number int, collector *application) {
 	first := teamApplication(number, 0)
 	w.teamNamespace(first.namespace, number)
+	if number < l.TunedTeams {
+		w.addf("Telemetry", first, "tracing: [{randomSamplingPercentage: %d}]", 10+number)
+	}
 	for i := range l.Functions {
 		w.function(&application{namespace: first.namespace, name: fmt.Sprint("function-", i), node: nodeName(i % l.Nodes)}, i%2)
 	}
