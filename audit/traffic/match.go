@@ -35,6 +35,21 @@ func (s *Seen) reaches(position int, namespace, host string) bool {
 	})
 }
 
+// reachTest is like reaches, for many hosts. It resolves the record's names only once.
+func (s *Seen) reachTest(position int, namespace string) func(host string) bool {
+	r := &s.records[position]
+	var resolved []*naming.Destination
+	for _, name := range s.hosts[position] {
+		resolved = append(resolved, s.base.resolve(destination{name, r.Port, r.Passthrough}, namespace))
+	}
+	return func(host string) bool {
+		if host == Unregistered || hostname.IsWildcard(host) {
+			return s.reaches(position, namespace, host)
+		}
+		return slices.ContainsFunc(resolved, func(d *naming.Destination) bool { return d.Includes(host) })
+	}
+}
+
 // matches reports whether a destination, as named by a client in the namespace, is the host.
 func (s *Seen) matches(to destination, namespace, host string) bool {
 	if host == Unregistered {
