@@ -45,7 +45,8 @@ func routedShop(targetPort int) (text string) {
 		ports := fmt.Sprintf("ports: [{name: http, port: 80, targetPort: %d}]", targetPort)
 		text += workload + meshtest.Object("Service", "shop/"+name, "selector: {app: "+name+"}", ports)
 	}
-	return text + meshtest.Object("VirtualService", "shop/cart", "hosts: [cart]", "http: [{timeout: 1s, route: [{destination: {host: cart}}]}]") +
+	return text +
+		meshtest.Object("VirtualService", "shop/cart", "hosts: [cart]", "http: [{timeout: 1s, route: [{destination: {host: cart}}]}]") +
 		meshtest.Object("VirtualService", "shop/batch", "hosts: [batch]", "http: [{timeout: 2s, route: [{destination: {host: batch}}]}]") +
 		meshtest.Object("VirtualService", "shop/web", "hosts: [web]", "http: [{match: [{uri: {prefix: /jobs}}], "+
 			"route: [{destination: {host: batch, port: {number: 80}}}]}, {route: [{destination: {host: web}}]}]")
@@ -75,7 +76,9 @@ func TestShortcutsChangeNoReportOfClusters(t *testing.T) {
 			// Pods with equal names have different inbound listeners and endpoints.
 			east := meshtest.Namespaces("shop", "edge") + routedShop(8080) + installation("east", true, c.gateways[0])
 			west := meshtest.Namespaces("shop", "edge") + routedShop(9090) + installation("west", c.isWestPrimary, c.gateways[1])
-			checkTextEdits(t, east, shopRouteEdits, func(s *snapshot.Snapshot) *snapshot.Snapshot { return joinClusters(s, meshtest.Load(t, west)[0]) })
+			checkTextEdits(t, east, shopRouteEdits, func(s *snapshot.Snapshot) *snapshot.Snapshot {
+				return joinClusters(s, meshtest.Load(t, west)[0])
+			})
 			remoteEdits := []textEdit{shopRouteEdits[0], {"{host: cart}", "{host: cart, subset: missing}", c.isWestPrimary}}
 			checkTextEdits(t, west, remoteEdits, func(s *snapshot.Snapshot) *snapshot.Snapshot { return joinClusters(meshtest.Load(t, east)[0], s) })
 		})

@@ -28,7 +28,8 @@ func (x *Impact) sparesEntry(host string, port int) bool {
 			return true
 		}
 		mayResolveToPod := len(svc.Entry.Spec.GetAddresses()) > 0 || svc.Resolution == mesh.Passthrough
-		return mayResolveToPod || slices.ContainsFunc([]string{ExternalAddress.String(), svc.Address, svc.AutoV4, svc.AutoV6}, hasAffectedListener)
+		addresses := []string{ExternalAddress.String(), svc.Address, svc.AutoV4, svc.AutoV6}
+		return mayResolveToPod || slices.ContainsFunc(addresses, hasAffectedListener)
 	}
 	return !slices.ContainsFunc(x.network.Mesh.Views, func(view *mesh.View) bool {
 		services := view.ServicesByHost(host)

@@ -22,7 +22,7 @@ type LivedIn struct {
 
 // NewLivedIn returns a cluster in which the number of teams grows with the nodes. The proportions are assumptions.
 func NewLivedIn(nodes int) LivedIn {
-	return LivedIn{Nodes: nodes, Teams: max(nodes/8, 1), Applications: 8, Partners: 16, Functions: 6, Agents: 3, TunedTeams: 5}
+	return LivedIn{Nodes: nodes, Teams: 15 + nodes/12, Applications: 8, Partners: 16, Functions: 6, Agents: 3, TunedTeams: 5}
 }
 
 // SmallLivedIn is large enough for namespaces and zones to share listeners, and small enough to compare with unshared predictions.
