@@ -51,6 +51,11 @@ func (t *templateInputs) addTemplate(text []byte) bool {
 	}
 	known := len(t.variables)
 	for _, doc := range source.Cut("", text) {
+		if settings, isInjector := injectorSettings(&doc); isInjector {
+			t.addVariables(settings)
+			text = bytes.Replace(text, doc.Text, []byte(settings), 1) // the statements of its templates enclose no document
+			continue
+		}
 		t.addVariables(trafficText(&doc))
 	}
 	if len(t.variables) > known || DeclaresTraffic(text) && bytes.Contains(text, []byte("{%")) {
@@ -61,13 +66,8 @@ func (t *templateInputs) addTemplate(text []byte) bool {
 
 // trafficText returns the part of a document in which a variable of the repository can affect traffic.
 func trafficText(doc *source.Document) string {
-	if !hasTemplateSyntax(doc.Text) || bytes.Contains(doc.Text, []byte("kind: CustomResourceDefinition")) {
-		return ""
-	}
-	settings, isInjector := injectorSettings(doc)
 	switch {
-	case isInjector:
-		return settings
+	case !hasTemplateSyntax(doc.Text), bytes.Contains(doc.Text, []byte("kind: CustomResourceDefinition")):
 	case DeclaresTraffic(doc.Text), declaresService.Match(doc.Text):
 		return source.Significant(string(doc.Text))
 	case declaresWorkload.Match(doc.Text):

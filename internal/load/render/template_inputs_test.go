@@ -18,7 +18,9 @@ data:
     templates:
       gateway: |
         kind: Service
+        {{ if .Values.resources }}
         metadata: {{ toYaml .Values.resources }}
+        {{ end }}
 `
 	for _, c := range []struct{ values, policy, want string }{
 		{"{}", "enabled", ""},
