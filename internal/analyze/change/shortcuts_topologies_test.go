@@ -59,6 +59,7 @@ var shopRouteEdits = []textEdit{
 	{"{host: cart}", "{host: cart, subset: missing}", true},
 	{"{host: batch}", "{host: batch, subset: missing}", true},
 	{"{host: cart}", "{host: batch}", true},
+	{"timeout: 2s", "match: [{uri: {prefix: /only}}]", true},
 	{"{host: web}", "{host: web, port: {number: 81}}", true},
 }
 
