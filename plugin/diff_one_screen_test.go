@@ -96,10 +96,30 @@ func TestExampleHasAKnownClient(t *testing.T) {
 		if !example.MatchString(text) || !example.MatchString(comment) || strings.Count(text, "GET ") != 1 {
 			t.Errorf("want one example, for %s:\n%s%s", used, text, comment)
 		}
+		if !strings.Contains(text, "- cluster outbound|80||"+used) {
+			t.Errorf("no row names the cluster of %s:\n%s", used, text)
+		}
 		for _, other := range names {
 			if regexp.MustCompile(`Also:.* `+other+`\.books:80`).MatchString(text) == (other == used) {
 				t.Errorf("Also must name exactly the hosts other than %s:\n%s", used, text)
 			}
+		}
+	}
+}
+
+// The new route also breaks a request that worked, so it shares its section with a failure that has a known client.
+func TestExampleMatchesTheCondition(t *testing.T) {
+	const toDesk = "{route: [{destination: {host: desk}}]}"
+	mesh := meshtest.Namespaces("books") + bookService("desk", "ads.books")
+	base := writeMesh(t, []string{mesh + bookService("ads", "localhost") + deskRoute(toDesk)})
+	head := writeMesh(t, []string{mesh + deskRoute("{match: [{uri: {exact: /new}}], route: [{destination: {host: gone}}]}, "+toDesk)})
+	for condition, want := range map[string]string{
+		"unreachable": `(?s)GET http://desk\S*/new.*Also: ads\.books:80 \(from other causes\)`,
+		"lost":        `(?s)GET http://ads.*Also: desk\.books:80/new \(from other causes\)`,
+	} {
+		_, out, errs := run(t, "diff", base, head, "--fail-on", condition)
+		if !regexp.MustCompile(want).MatchString(out) {
+			t.Errorf("%s: no match for %s in:\n%s%s", condition, want, out, errs)
 		}
 	}
 }

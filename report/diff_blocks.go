@@ -186,9 +186,9 @@ func (v *diffView) who(a *result.Audience, most int) string {
 	case len(assumed) == 0:
 		return text + ")"
 	case len(list) == 0:
-		return unseen.Sidecars(assumed, most)
+		return unseen.Sidecars(assumed, max(most, namedClients))
 	}
-	return text + "), and " + unseen.Sidecars(assumed, most)
+	return text + "), and " + unseen.Sidecars(assumed, max(most, namedClients))
 }
 
 // countWithIdle counts pods or proxies, and separately the workloads that are only simulated.

@@ -22,6 +22,9 @@ func DiffGitHub(out io.Writer, d *result.Diff, places Places) error {
 	for _, e := range environmentsOf(d) {
 		w.failedConditions(e.prefix, e.Reasons)
 	}
+	if text := notCheckedText(d); text != "" {
+		w.add("notice", result.Source{}, "mesh-audit", strings.TrimSpace(text))
+	}
 	var notices []diffFinding
 	results, lint := annotationsOf(d, places)
 	for _, f := range results {

@@ -165,7 +165,7 @@ func (c *comparison) open(ctx context.Context) error {
 func (c *comparison) inRepository(name string) (string, error) {
 	inside, ok := (&Places{c.repo.top, c.repo.Prefix}).inside(name)
 	if !ok {
-		return "", misuse("%s is not in the git repository", name)
+		return "", misuse("%s is not in the git repository. To include the manifests of another repository, use --on PATH", name)
 	}
 	return inside, nil
 }

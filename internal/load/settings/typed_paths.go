@@ -1,6 +1,5 @@
 package settings
 
-
 import (
 	"slices"
 
