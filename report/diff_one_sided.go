@@ -87,7 +87,8 @@ func oneSidedWho(one *result.OneSided) string {
 	if one.Idle {
 		return fmt.Sprintf("%s/%s (no running pods, %s per proxy)", one.Namespace, oneSidedName(one), bytesText(one.Bytes.Total)) + runningOn(one)
 	}
-	text := fmt.Sprintf("%s of %s/%s (%s", count(len(one.Proxies), "proxy", "proxies"), one.Namespace, oneSidedName(one), bytesText(one.Bytes.Total))
+	text := fmt.Sprintf("%s of %s/%s (%s",
+		count(len(one.Proxies), "proxy", "proxies"), one.Namespace, oneSidedName(one), bytesText(one.Bytes.Total))
 	if len(one.Proxies) > 1 {
 		text += " each"
 	}

@@ -24,7 +24,8 @@ type diffView struct {
 
 func viewOf(d *result.Diff) *diffView {
 	v := &diffView{
-		Diff: d, inputs: map[string]*result.Input{}, groups: map[string]*result.DiffGroup{}, audiences: map[string]*result.Audience{}, decides: map[string]bool{}, told: map[string]bool{},
+		Diff: d, inputs: map[string]*result.Input{}, groups: map[string]*result.DiffGroup{}, audiences: map[string]*result.Audience{},
+		decides: map[string]bool{}, told: map[string]bool{},
 	}
 	v.reasons = reason.Recorded(d)
 	v.clients = d.ClientsByGroup()
