@@ -12,6 +12,8 @@ import (
 
 const namesDNSCapture = `Next: Correct the earlier change to ISTIO_META_DNS_CAPTURE, which`
 
+const suspectsDNSCapture = `Next: Check the earlier change to ISTIO_META_DNS_CAPTURE, .*cause,\s+correct`
+
 // beforeLossOfDNS returns a cluster whose pods need DNS proxying, which the mesh configuration no longer enables.
 func beforeLossOfDNS() []string {
 	return withPodsOf(withDatabases.with(func(m *upgradeMesh) { m.proxyMetadata = "" }), withDatabases)
@@ -102,6 +104,9 @@ func TestFilterRestartsOnlyPodsThatItDistinguishes(t *testing.T) {
   spec: {%s configPatches: [{applyTo: CLUSTER, match: {proxy: {%s}},
     patch: {operation: MERGE, value: {per_connection_buffer_limit_bytes: 32768}}}]}}`, c.namespace, c.spec, c.match)
 			upgradeReport(t, c.want, "--base", writeMesh(t, c.cluster), "-f", writeMesh(t, []string{filter}))
+			if c.want == plugin.ExitYes && c.match == byDNS {
+				expectVerdict(t, c.want, suspectsDNSCapture, "--base", writeMesh(t, c.cluster), "-f", writeMesh(t, []string{filter}))
+			}
 		})
 	}
 }
@@ -120,7 +125,7 @@ func TestNextStepNamesPendingSetting(t *testing.T) {
 			expectVerdict(t, plugin.ExitYes, pattern, "--on", on, "--base", editedWeb(t, cluster), "--head", image)
 			expectVerdict(t, plugin.ExitYes, pattern, "--on", on, "--base", editedWeb(t, cluster, "8080", "8081"),
 				"--head", editedWeb(t, cluster, "8080", "8081", "image: app", "image: app2"))
-			expectVerdict(t, plugin.ExitYes, "Also check the earlier change to ISTIO_META_DNS_CAPTURE",
+			expectVerdict(t, plugin.ExitYes, suspectsDNSCapture,
 				"--base", on, "-f", editedWeb(t, cluster, "8080", "8081"))
 		})
 	}
@@ -179,7 +184,11 @@ func TestZtunnelNeedsAmbientRevision(t *testing.T) {
 	}
 	working, rejected := on(forgotten, "istiod-old"), on(forgotten, "istiod-new")
 	expectVerdict(t, noVerdict, "PILOT_ENABLE_AMBIENT", working, rejected)
+	expectVerdict(t, noVerdict, "Next: Install revision new", working, rejected)
 	upgradeReport(t, plugin.ExitOK, rejected, working)
+	platform := slices.DeleteFunc(slices.Clone(forgotten), func(doc string) bool { return strings.Contains(doc, "namespace: shop") })
+	expectVerdict(t, noVerdict, "Next: Install revision new", on(platform, "istiod-old"), on(platform, "istiod-new"))
+	upgradeReport(t, plugin.ExitOK, on(platform, "istiod-new"), on(platform, "istiod-old"))
 	upgradeReport(t, plugin.ExitOK, working, on(forgotten, "istiod-revision-tag-stable"))
 	upgradeReport(t, plugin.ExitOK, on(manifests, "istiod-old"), on(manifests, "istiod-new"))
 	for file, works := range map[string]bool{working: true, rejected: false, writeMesh(t, forgotten): true} {

@@ -2,6 +2,7 @@ package report
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
@@ -12,7 +13,7 @@ const namedSettings = 6
 
 // restartFix is editFix, except that it names the settings of an earlier change that an edit activates by starting pods.
 func (v *diffView) restartFix(calls []*result.CallChange) string {
-	pending := map[string][]string{} // by workload
+	pending := map[string][]string{} // by workload or EnvoyFilter
 	for i := range v.Gaps {
 		if gap := &v.Gaps[i]; gap.Code == effect.PendingSettingsCode && gap.Side != "base" {
 			pending[refName(gap.Object)] = gap.Facts
@@ -26,7 +27,8 @@ func (v *diffView) restartFix(calls []*result.CallChange) string {
 			if in := v.inputs[id]; in != nil {
 				activated := pending[refName(in.Ref())]
 				settings = append(settings, activated...)
-				onlyStartsPods = onlyStartsPods && len(activated) > 0 && !slices.ContainsFunc(in.Fields, isNotReplicas)
+				hasOwnEffect := in.Ref().Kind == "EnvoyFilter" || slices.ContainsFunc(in.Fields, isNotReplicas)
+				onlyStartsPods = onlyStartsPods && len(activated) > 0 && !hasOwnEffect
 			}
 		}
 		if !onlyStartsPods {
@@ -37,10 +39,11 @@ func (v *diffView) restartFix(calls []*result.CallChange) string {
 		return v.editFix(calls)
 	}
 	subject := "the earlier change to " + listText(distinct(settings), namedSettings) + ", which takes effect in every new pod."
-	if len(others) > 0 {
-		return v.editFix(others) + " Also check " + subject
+	if len(others) == 0 {
+		return "Correct " + subject
 	}
-	return "Correct " + subject
+	verb, rest, _ := strings.Cut(v.editFix(others), " ")
+	return "Check " + subject + " If that is not the cause, " + strings.ToLower(verb) + " " + rest
 }
 
 func isNotReplicas(f result.FieldChange) bool { return f.Path != "spec.replicas" }

@@ -1,13 +1,17 @@
 package overlay
 
 import (
+	"slices"
+
 	networking "istio.io/api/networking/v1alpha3"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/xds/patch"
 	"github.com/mesh-audit/mesh-audit/audit/xds/run"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // repatchedPods returns the pods that await a restart, and that an edited EnvoyFilter patches differently after it.
@@ -38,6 +42,27 @@ func (r *restart) repatchedPods() sets.Set[snapshot.Key] {
 		}
 	}
 	return pods
+}
+
+// filterGaps names the pending settings of the pods that are shown after their restart because of the edited EnvoyFilters.
+func (r *restart) filterGaps() (gaps []result.Gap) {
+	settings := sets.New[string]()
+	for key := range r.repatched {
+		if pod := snapshot.Find(r.before.cluster.base.Pods, key); pod != nil {
+			settings.Insert(r.before.pendingSettings(pod)...)
+		}
+	}
+	if len(settings) == 0 {
+		return nil
+	}
+	reported := sets.New[snapshot.Key]()
+	for _, filter := range slices.Concat(r.edits.ProxyFilters[1], r.edits.ProxyFilters[0]) {
+		if !reported.Has(filter.Key()) {
+			reported.Insert(filter.Key())
+			gaps = append(gaps, effect.PendingSettings(filter.Ref(), sets.List(settings)))
+		}
+	}
+	return gaps
 }
 
 type patchID struct {

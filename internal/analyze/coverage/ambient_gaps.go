@@ -25,6 +25,7 @@ func (c *Comparison) checkAmbient() {
 	c.checkUnknownWaypoints()
 	c.checkCNIPolicies()
 	c.checkNodeAgents()
+	c.checkZtunnelRevision()
 	if base.Snapshot.Whole() {
 		return
 	}

@@ -46,6 +46,27 @@ func (c *Comparison) checkNodeAgents() {
 	}
 }
 
+// checkZtunnelRevision reports a change after which istiod rejects ztunnel (Istio pilot/pkg/xds/ads.go).
+// Traces show that only if the input has the workloads.
+func (c *Comparison) checkZtunnelRevision() {
+	head := c.Head.Mesh
+	rejects := func(v *mesh.View) bool { return v.Istiod != nil && v.Ambient == nil && len(v.Ztunnels) > 0 }
+	i := slices.IndexFunc(head.Views, rejects)
+	if i < 0 || slices.ContainsFunc(c.Base.Mesh.Views, rejects) {
+		return
+	}
+	ztunnel := findDaemonSet(head, dataplane.IsZtunnel)
+	mayBeUsed := head.Snapshot.UsesAmbient() || slices.ContainsFunc(head.Views, func(v *mesh.View) bool { return v.Ambient != nil })
+	if ztunnel == nil || !mayBeUsed {
+		return
+	}
+	revision := head.Views[i].Revision
+	c.gaps.Block("ztunnel-revision", ztunnel.Ref(),
+		effect.Problem("ztunnel uses revision %s, which does not have ambient mode enabled (PILOT_ENABLE_AMBIENT).", revision).
+			Explain("That istiod rejects ztunnel. Without its configuration, the traffic of the pods in ambient mode fails.").
+			Next("Install revision %s with the ambient profile, or connect ztunnel to a revision that has it.", revision))
+}
+
 func findDaemonSet(m *mesh.Mesh, matches func(*snapshot.Workload) bool) *snapshot.Workload {
 	for i := range m.Snapshot.Workloads {
 		if w := &m.Snapshot.Workloads[i]; w.Kind == "DaemonSet" && matches(w) {
