@@ -30,7 +30,8 @@ func (c *classifier) classifyStall(d *reach.Difference) []*verdict {
 	clientFirst.Before = withoutStall(&d.Before)
 	clientFirst.After = withoutStall(&d.After)
 	verdicts := c.applyRules(clientFirst)
-	if !stallsAtClient(&d.After) || !failsMore(&d.Before, &d.After) {
+	isNewStall := stallsAtClient(&d.After) && failsMore(&d.Before, &d.After)
+	if !isNewStall || c.witnesses.ClientSpeaksFirst(d.Destination.Name(), d.Request.Port) {
 		return verdicts
 	}
 	stalled := c.applyRules(&verdict{Difference: *d, traced: d.After})

@@ -200,3 +200,13 @@ func problemText(o *dataplane.Outcome) string {
 	}
 	return "connection closed (" + strings.TrimPrefix(o.Flag+": ", ": ") + cmp.Or(closeReasons[o.Reason], o.Details) + ")"
 }
+
+// altersTraffic reports whether the client's sidecar does more than forward a request.
+func altersTraffic(path *dataplane.Path) bool {
+	for step := range path.Proxies() {
+		if step.Envoy != nil && step.Flow.Via == calls.Outbound {
+			return step.Envoy.AltersTraffic()
+		}
+	}
+	return false
+}

@@ -103,6 +103,9 @@ func (c *collector) add(v *verdict) {
 	if len(v.outsiders) > 0 {
 		example.From.Namespace, example.From.Name, _ = strings.Cut(v.outsiders[0], "/")
 	}
+	if v.category == passthrough && v.missing.Reason != "" && altersTraffic(v.Before.Worst) {
+		example.After.Text += ", which skips a rewrite, header edit, routing rule or tunnel"
+	}
 	call := &example.Call
 	key := findingKey{
 		subject:  subject{hostOf(&v.Difference), call.Port, causesKey(&example)},

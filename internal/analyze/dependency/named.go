@@ -240,3 +240,15 @@ func (w *Witnesses) WaitingForServer(host string, port int) (clients reach.Set) 
 	}
 	return clients
 }
+
+// ClientSpeaksFirst reports whether some URL shows that a port serves HTTP or HTTPS, and none names a server-first protocol.
+func (w *Witnesses) ClientSpeaksFirst(host string, port int) bool {
+	for _, d := range w.declared().byHost[ServiceHost(host)] {
+		scheme := dataplane.Scheme(d.NamedAddress().Scheme)
+		isHTTP := scheme != "" && scheme.IsHTTP()
+		if d.inHead && isHTTP && d.ProtocolOn(port) != podtext.UnknownProtocol {
+			return w.WaitingForServer(host, port).Empty()
+		}
+	}
+	return false
+}
