@@ -20,8 +20,7 @@ func (v *diffView) because(inputs []*result.Input, by string) string {
 	return strings.Join(texts, by)
 }
 
-// inputTexts tells of changed inputs, the first time with the fields that
-// changed; several that controllers write are one.
+// inputTexts describes changed inputs, with their edited fields at the first mention. It merges the resources that controllers write.
 func (v *diffView) inputTexts(inputs []*result.Input) []string {
 	type many struct{ kind, namespace, change string }
 	numbers := map[many]int{}

@@ -8,8 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
 
-// oneSidedTexts tell of proxies that only one side has, and why; workloads of
-// the same cause together.
+// oneSidedTexts describes added or removed proxies, grouped by cause.
 func (v *diffView) oneSidedTexts(list []result.OneSided, most int) []string {
 	type key struct {
 		inputs string

@@ -12,8 +12,8 @@ type diffView struct {
 	inputs    map[string]*result.Input
 	groups    map[string]*result.DiffGroup
 	audiences map[string]*result.Audience
-	decides   map[string]bool // inputs because of which proxies come or go, or calls end otherwise, maybe in between
-	told      map[string]bool // inputs of which the fields that changed are told
+	decides   map[string]bool // inputs that add or remove proxies, or change an outcome, even temporarily
+	told      map[string]bool // inputs whose edited fields the report has already described
 	clients   map[string]result.ClientGroup
 	accessOf  map[*result.CallChange][]*result.AccessChange
 
