@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/shared/yamltext"
 )
 
@@ -16,7 +17,8 @@ var destinationRuleNotConsulted = &Rule{
 			switch {
 			case rule.why != nil && !rule.why.Superseded:
 				var fixes []result.Fix
-				if services := rule.view.ServicesByHost(host); len(services) > 0 && host == rule.Spec.GetHost() {
+				services := rule.view.ServicesByHost(host)
+				if len(services) > 0 && host == rule.Spec.GetHost() && !rule.isNameTakenIn(services[0].Namespace) {
 					fixes = []result.Fix{{Object: rule.Ref(), Field: "metadata", YAML: yamltext.Sprintf("namespace: %s", services[0].Namespace)}}
 				}
 				p.Report(result.Finding{
@@ -40,4 +42,10 @@ var destinationRuleNotConsulted = &Rule{
 			}
 		}
 	},
+}
+
+// isNameTakenIn reports whether moving the rule to a namespace would overwrite another DestinationRule.
+func (r unusedRule) isNameTakenIn(namespace string) bool {
+	key := snapshot.Key{Kind: r.Kind, Namespace: namespace, Name: r.Name}
+	return snapshot.Find(r.view.Home.Snapshot.DestinationRules, key) != nil
 }
