@@ -2,6 +2,7 @@ package change_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -39,6 +40,11 @@ func completeDiff(t *testing.T, base, head *snapshot.Snapshot, noShortcuts bool)
 	check(err)
 	d, err := change.Diff(t.Context(), change.SideOf(before, "base"), change.SideOf(after, "head"), change.Options{})
 	check(err)
+	if len(base.Remotes) > 0 { // the order of a finding's requests follows the groups of clients, which an exhaustive search splits
+		for i := range d.Calls {
+			slices.SortFunc(d.Calls[i].Requests, func(x, y result.AffectedRequest) int { return strings.Compare(fmt.Sprint(x), fmt.Sprint(y)) })
+		}
+	}
 	lint.Compare(before, after, d, lint.Options{})
 	var text strings.Builder
 	check(report.Diff(&text, d, report.DiffOptions{All: true}))

@@ -87,7 +87,7 @@ func TestShortcutsChangeNoReportOfClusters(t *testing.T) {
 }
 
 func TestShortcutsChangeNoReportOfRandomTopologies(t *testing.T) {
-	for seed := range meshtest.Seeds(4, 32) {
+	for seed := range meshtest.Seeds(6, 32) {
 		load := func(m *meshtest.Random, more string) []*snapshot.Snapshot {
 			return meshtest.Load(t, m.String()+more, m.EditKinds("VirtualService").String()+more)
 		}

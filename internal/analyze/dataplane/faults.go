@@ -95,7 +95,7 @@ func newFault(base *Network, before []Path, head *Network, after []Path) *Path {
 		if p.failsBefore(earlier) || p.leavesDeclaredPort(earlier) {
 			return p
 		}
-		old := Worst(earlier)
+		old := p.counterpartIn(earlier)
 		if !old.Outcome.Failed() || old.IsWithdrawn() || old.IsDenied() && old.Last().Flow.Destination == p.Last().Flow.Destination ||
 			old.Backend().Host != p.Backend().Host {
 			continue
@@ -105,6 +105,19 @@ func newFault(base *Network, before []Path, head *Network, after []Path) *Path {
 		}
 	}
 	return nil
+}
+
+// counterpartIn returns the path that fails like p at the same address, or else the worst one.
+// The endpoints of a Service can have different old faults, as in two clusters, and one must not count as new behind another.
+func (p *Path) counterpartIn(others []Path) *Path {
+	for i := range others {
+		other := &others[i]
+		failsAlike := other.Outcome.Failed() && other.Outcome.Reason == p.Outcome.Reason
+		if failsAlike && other.Last().Flow.Destination == p.Last().Flow.Destination {
+			return other
+		}
+	}
+	return Worst(others)
 }
 
 // SecondFault examines a request that starts to fail before it leaves a proxy. It returns why the request would still fail
