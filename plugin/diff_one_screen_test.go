@@ -2,6 +2,8 @@ package plugin_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -120,6 +122,49 @@ func TestExampleMatchesTheCondition(t *testing.T) {
 		_, out, errs := run(t, "diff", base, head, "--fail-on", condition)
 		if !regexp.MustCompile(want).MatchString(out) {
 			t.Errorf("%s: no match for %s in:\n%s%s", condition, want, out, errs)
+		}
+	}
+}
+
+func TestRowsCoverRenamedSubset(t *testing.T) {
+	mesh := meshtest.Namespaces("books") + bookService("desk", "localhost") + bookService("shelf", "localhost") +
+		deskRoute("{route: [{destination: {host: desk}}]}")
+	withSubset := func(name string) string {
+		rule := meshtest.Object("DestinationRule", "books/desk", "host: desk, subsets: [{name: "+name+", labels: {app: desk}}]")
+		return writeMesh(t, []string{mesh + rule + bookService("ads"+name, "localhost")})
+	}
+	expectVerdict(t, plugin.ExitYes, `> cluster outbound\|80\|v1\|desk\S+ -> outbound\|80\|v2\|desk`, withSubset("v1"), withSubset("v2"))
+}
+
+// No proxy gains or loses a cluster, because neither side defines the Service.
+func TestRowsOmitAssumedService(t *testing.T) {
+	routedTo := func(host string) string {
+		route := deskRoute("{route: [{destination: {host: " + host + ", port: {number: 80}}}]}")
+		return writeMesh(t, []string{meshtest.Namespaces("books") + bookService("desk", "localhost") + route})
+	}
+	inside, outside := routedTo("desk"), routedTo("front.other.svc.cluster.local")
+	for _, sides := range [][2]string{{inside, outside}, {outside, inside}} {
+		_, out, errs := run(t, "diff", sides[0], sides[1], "--fail-on", "lost")
+		if strings.Contains(out, "cluster outbound|80||front") || !strings.Contains(out, "~ virtual host desk.books") {
+			t.Errorf("want a row for the route, and none for the cluster of front.other:\n%s%s", out, errs)
+		}
+	}
+}
+
+func TestNewFragmentIsReported(t *testing.T) {
+	mesh := meshtest.Namespaces("books") + bookService("desk", "localhost")
+	directory := func(text string) string {
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, "mesh.yaml"), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return dir
+	}
+	withFragment := mesh + "---\ntrafficPolicy: {tls: {mode: SIMPLE}}\n"
+	for base, wantsWarning := range map[string]bool{mesh: true, withFragment: false} {
+		status, out, errs := run(t, "diff", directory(base), directory(withFragment), "--fail-on", "lost")
+		if status != plugin.ExitOK || strings.Contains(strings.Join(strings.Fields(out), " "), "is not a manifest") != wantsWarning {
+			t.Errorf("exit code %d, want 0 and a warning: %t\n%s%s", status, wantsWarning, out, errs)
 		}
 	}
 }

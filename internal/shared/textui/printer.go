@@ -79,13 +79,15 @@ func (p *Printer) Item(style Style, marker, text string) {
 }
 
 // Phrases writes a list item that wraps between its phrases, and within a phrase only if that exceeds a line.
+// The last phrase qualifies all others, so it shares a line with all of them or with none.
 func (p *Printer) Phrases(style Style, marker string, phrases ...string) {
 	const hang = 4
 	prefix := p.margin + marker + " "
 	lines := []string{phrases[0]}
-	for _, phrase := range phrases[1:] {
+	for i, phrase := range phrases[1:] {
 		joined := lines[len(lines)-1] + " " + phrase
-		if p.width == 0 || Width(prefix+prose(joined)) <= p.width {
+		needsOwnLine := i == len(phrases)-2 && len(lines) > 1
+		if p.width == 0 || !needsOwnLine && Width(prefix+prose(joined)) <= p.width {
 			lines[len(lines)-1] = joined
 			continue
 		}
