@@ -41,6 +41,11 @@ func printAssumed(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 			bytesText(g.Bytes.Total), s.Text,
 		})
 	}
+	withoutServices := textui.WithoutColumn(rows, "SERVICES")
+	needsRoom := o.Width > 0 && tableWidth(rows) > o.Width
+	if needsRoom && tableWidth(withoutServices) <= o.Width {
+		rows = withoutServices
+	}
 	w.Blank()
 	printWrapped(w, rows, o.Width)
 	printOmitted(w, len(sidecars)-shown)
