@@ -28,7 +28,7 @@ var (
 func renderAdvice(document string) effect.Message {
 	if m := shellVariable.FindStringSubmatch(document); m != nil && !strings.Contains(document, "{{") {
 		return effect.Problem("the file is an unrendered template: it contains %s", m[0]).
-			Next("Set the variable with --var %s=VALUE, or use --render COMMAND.", m[1])
+			Next("Set the variable with --var %s=VALUE, or use --render COMMAND, which must print all manifests.", m[1])
 	}
 	return effect.Problem("the file is an unrendered template").Next("Render it with --render COMMAND, which must print all manifests.")
 }

@@ -96,8 +96,7 @@ func Parse(text string) (Condition, error) {
 		return Condition{text, proxyMemory, func(d *result.Diff) string {
 			for _, most := range []result.ProxyGrowth{d.Summary.Memory.MostPercent, d.Summary.Memory.MostBytes} {
 				if exceeds(most.Bytes) {
-					return fmt.Sprintf("the proxy memory of %s grows from %s to %s", most.Workload,
-						textui.Memory(most.Bytes.Base), textui.Memory(most.Bytes.Head))
+					return memoryGrowthText(most)
 				}
 			}
 			return ""
@@ -223,4 +222,13 @@ func count(n int, singular, plural string) string {
 
 func join(phrases ...string) string {
 	return strings.Join(slices.DeleteFunc(phrases, func(p string) bool { return p == "" }), "; ")
+}
+
+// memoryGrowthText gives the difference if rounding would hide it.
+func memoryGrowthText(g result.ProxyGrowth) string {
+	before, after := textui.Memory(g.Bytes.Base), textui.Memory(g.Bytes.Head)
+	if before == after {
+		return fmt.Sprintf("the proxy memory of %s grows by %s, to %s", g.Workload, textui.Memory(g.Bytes.Delta()), after)
+	}
+	return fmt.Sprintf("the proxy memory of %s grows from %s to %s", g.Workload, before, after)
 }
