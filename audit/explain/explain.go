@@ -5,6 +5,7 @@ package explain
 import (
 	"cmp"
 	"fmt"
+	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/cause"
@@ -15,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/sent"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 )
 
 // explainer has what one explanation needs.
@@ -26,6 +28,8 @@ type explainer struct {
 	system dataplane.Source // set if the caller is the API server or Prometheus
 	target Target
 	host   string // full name of the service that is called; empty: it is none
+
+	dependencies func() *dependency.Index // can be nil
 }
 
 // Question is a call, and what is known of it beside the mesh.
@@ -101,10 +105,14 @@ type Calls struct {
 	mesh    *mesh.Mesh
 	ways    *follow.Follower
 	secrets *missingSecrets // set on first use
+
+	dependencies func() *dependency.Index
 }
 
 // NewCalls makes a Calls.
-func NewCalls(m *mesh.Mesh) *Calls { return &Calls{mesh: m, ways: follow.New(m)} }
+func NewCalls(m *mesh.Mesh) *Calls {
+	return &Calls{mesh: m, ways: follow.New(m), dependencies: sync.OnceValue(func() *dependency.Index { return dependency.New(m, nil) })}
+}
 
 // Explain is the function Call.
 func (c *Calls) Explain(namespace, pod string, q Question) (*Answer, error) {
@@ -112,6 +120,7 @@ func (c *Calls) Explain(namespace, pod string, q Question) (*Answer, error) {
 	if err != nil {
 		return nil, err
 	}
+	x.dependencies = c.dependencies
 	if q.AssumeSecrets {
 		return x.call(q, &missingSecrets{})
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/follow"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 )
 
 // request returns the request for the target, and fills in the target's default scheme and port.
@@ -32,6 +33,9 @@ func (x *explainer) request() dataplane.Request {
 	}
 	if r.Source.External {
 		r.Source.Address = t.Client
+	}
+	if r.Scheme == dataplane.TCP && x.dependencies != nil {
+		r.AwaitsGreeting = x.dependencies().AwaitsGreeting(dependency.ClientOf(x.caller.Pod), cmp.Or(x.host, t.Host), t.Port)
 	}
 	return r
 }

@@ -231,10 +231,21 @@ func (w *Witnesses) ByProtocol(host string, port int) map[podtext.Protocol]reach
 	return clients
 }
 
+func (r Record) awaitsGreetingOn(port int) bool {
+	return r.ProtocolOn(port) == podtext.Opaque && dataplane.IsServerFirstScheme(r.urlScheme)
+}
+
+// AwaitsGreeting reports whether a client's URL for a port of a host names a server-first protocol, such as mysql://.
+func (x *Index) AwaitsGreeting(client Client, host string, port int) bool {
+	return slices.ContainsFunc(x.addresses(), func(r Record) bool {
+		return r.Client == client && r.Host == ServiceHost(host) && r.awaitsGreetingOn(port)
+	})
+}
+
 // WaitingForServer returns the clients whose URL for a port of a host names a server-first protocol, such as mysql://.
 func (w *Witnesses) WaitingForServer(host string, port int) (clients reach.Set) {
 	for _, d := range w.declared().byHost[ServiceHost(host)] {
-		if d.inHead && d.ProtocolOn(port) == podtext.Opaque && dataplane.IsServerFirstScheme(d.urlScheme) {
+		if d.inHead && d.awaitsGreetingOn(port) {
 			clients.Add(d.client)
 		}
 	}

@@ -41,6 +41,9 @@ func knownScheme(scheme string) string {
 	return ""
 }
 
+// DefaultPort returns the port that a URL implies for a scheme other than plaintext HTTP, or 0.
+func (a Address) DefaultPort() int { return opaquePorts[a.URLScheme] }
+
 // ProtocolOn returns the protocol that the client of an address uses on one port of its host.
 func (a Address) ProtocolOn(port int) Protocol {
 	usualPort, isOpaque := opaquePorts[a.URLScheme]
