@@ -61,6 +61,7 @@ func TestStoredDefaultsRestartNothing(t *testing.T) {
 	for i, forms := range [][2]string{
 		{app + " readinessProbe: {grpc: {port: 8080}},", app + ` readinessProbe: {grpc: {port: 8080, service: ""}},`},
 		{app + " resources: {requests: {memory: 0.1Gi}},", app + " resources: {requests: {memory: 107374182400m}},"},
+		{app + " resources: {limits: {memory: 1.3333Gi}},", app + " resources: {limits: {memory: 1431619973940m}},"},
 		{volume(""), volume("emptyDir: {}")},
 		{volume("image: {reference: data}"), volume("image: {reference: data, pullPolicy: Always}")},
 		{volume("iscsi: {lun: 0}"), volume("iscsi: {lun: 0, iscsiInterface: default}")},
@@ -108,6 +109,26 @@ func TestFilterRestartsOnlyPodsThatItDistinguishes(t *testing.T) {
 				expectVerdict(t, c.want, suspectsDNSCapture, "--base", writeMesh(t, c.cluster), "-f", writeMesh(t, []string{filter}))
 			}
 		})
+	}
+}
+
+func TestFilterForOtherProxiesRestartsNoSidecar(t *testing.T) {
+	cluster := writeMesh(t, awaitingMove.with(func(m *upgradeMesh) { m.meshConfig = registryOnly }).cluster())
+	for context, want := range map[string]int{"GATEWAY": plugin.ExitOK, "WAYPOINT": plugin.ExitOK, "SIDECAR_OUTBOUND": plugin.ExitYes} {
+		filter := `{apiVersion: networking.istio.io/v1alpha3, kind: EnvoyFilter, metadata: {name: buffers, namespace: shop},
+  spec: {configPatches: [{applyTo: CLUSTER, match: {context: ` + context + `, proxy: {proxyVersion: '^1\.31'}},
+    patch: {operation: MERGE, value: {per_connection_buffer_limit_bytes: 32768}}}]}}`
+		upgradeReport(t, want, "--base", cluster, "-f", writeMesh(t, []string{filter}))
+	}
+}
+
+func TestEditOfProxySettingsNamesPendingSetting(t *testing.T) {
+	cluster := beforeLossOfDNS()
+	for _, edit := range [][]string{
+		replaced(matching(slices.Clone(cluster), "kind: ConfigMap"), "defaultConfig: {", "defaultConfig: {concurrency: 3,"),
+		{strings.Replace(shopProxyConfig(""), "environmentVariables: {}", "concurrency: 3", 1)},
+	} {
+		expectVerdict(t, plugin.ExitYes, suspectsDNSCapture, "--base", writeMesh(t, cluster), "-f", writeMesh(t, edit))
 	}
 }
 
@@ -172,6 +193,8 @@ func TestSidecarAwaitsAmbientMode(t *testing.T) {
 	}
 	upgradeReport(t, plugin.ExitOK, labeled("istio.io/rev: new"), labeled("istio.io/dataplane-mode: ambient"))
 	upgradeReport(t, plugin.ExitYes, labeled("istio.io/rev: new"), labeled(""))
+	upgradeReport(t, plugin.ExitYes, labeled("istio.io/dataplane-mode: ambient"), labeled(""))
+	upgradeReport(t, plugin.ExitOK, labeled(""), labeled("istio.io/dataplane-mode: ambient"))
 }
 
 // istiod rejects a ztunnel unless PILOT_ENABLE_AMBIENT is true (Istio pilot/pkg/xds/ads.go).

@@ -137,7 +137,7 @@ func TestRestartVerdicts(t *testing.T) {
 		},
 		{
 			"image triggers a harmful move", awaitingMove.with(strict).cluster(), newImage(awaitingMove), plugin.ExitYes,
-			`1 proxy moves.*the settings in which revision new differs from old \(meshConfig.outboundTrafficPolicy\)`,
+			`1 proxy moves.*the settings in which revision new differs from old \(meshConfig.outboundTrafficPolicy\)\. Every new pod`,
 		},
 		{"image triggers a harmless move", awaitingMove.cluster(), newImage(awaitingMove), plugin.ExitOK, "1 proxy moves"},
 		{

@@ -13,25 +13,24 @@ const namedSettings = 6
 
 // restartFix is editFix, except that it names the settings of an earlier change that an edit activates by starting pods.
 func (v *diffView) restartFix(calls []*result.CallChange) string {
-	pending := map[string][]string{} // by workload or EnvoyFilter
+	pending := map[string][]string{} // by workload
 	for i := range v.Gaps {
 		if gap := &v.Gaps[i]; gap.Code == effect.PendingSettingsCode && gap.Side != "base" {
-			pending[refName(gap.Object)] = gap.Facts
+			pending[refName(gap.Object)] = append(pending[refName(gap.Object)], gap.Facts...)
 		}
 	}
 	var settings []string
 	var others []*result.CallChange // that the edits themselves can cause
 	for _, c := range calls {
-		onlyStartsPods := len(c.Causes) > 0
+		isExplained := v.onlyStartsPods(c)
 		for _, id := range c.Causes {
 			if in := v.inputs[id]; in != nil {
-				activated := pending[refName(in.Ref())]
+				activated := pending[refName(restartedBy(in))]
 				settings = append(settings, activated...)
-				hasOwnEffect := in.Ref().Kind == "EnvoyFilter" || slices.ContainsFunc(in.Fields, isNotReplicas)
-				onlyStartsPods = onlyStartsPods && len(activated) > 0 && !hasOwnEffect
+				isExplained = isExplained && len(activated) > 0
 			}
 		}
-		if !onlyStartsPods {
+		if !isExplained {
 			others = append(others, c)
 		}
 	}
@@ -46,4 +45,21 @@ func (v *diffView) restartFix(calls []*result.CallChange) string {
 	return "Check " + subject + " If that is not the cause, " + strings.ToLower(verb) + " " + rest
 }
 
-func isNotReplicas(f result.FieldChange) bool { return f.Path != "spec.replicas" }
+// restartedBy returns the object of the effect.PendingSettings that an edit can activate.
+func restartedBy(in *result.Input) result.Ref {
+	if slices.Contains([]string{"ConfigMap", "ProxyConfig", "EnvoyFilter"}, in.Ref().Kind) {
+		return result.Ref{}
+	}
+	return in.Ref()
+}
+
+// onlyStartsPods reports whether all causes of a failure replace or add pods of existing workloads, without an edit that the mesh sees.
+func (v *diffView) onlyStartsPods(c *result.CallChange) bool {
+	isNotReplicas := func(f result.FieldChange) bool { return f.Path != "spec.replicas" }
+	hasOwnEffect := func(id string) bool {
+		in := v.inputs[id]
+		isEditedWorkload := in != nil && effect.IsWorkload(in.Base.Kind) && !in.Head.IsZero()
+		return !isEditedWorkload || slices.ContainsFunc(in.Fields, isNotReplicas)
+	}
+	return len(c.Causes) > 0 && !slices.ContainsFunc(c.Causes, hasOwnEffect)
+}

@@ -1,17 +1,14 @@
 package overlay
 
 import (
-	"slices"
-
 	networking "istio.io/api/networking/v1alpha3"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/xds/patch"
 	"github.com/mesh-audit/mesh-audit/audit/xds/run"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/model/patchcontext"
 )
 
 // repatchedPods returns the pods that await a restart, and that an edited EnvoyFilter patches differently after it.
@@ -44,27 +41,6 @@ func (r *restart) repatchedPods() sets.Set[snapshot.Key] {
 	return pods
 }
 
-// filterGaps names the pending settings of the pods that are shown after their restart because of the edited EnvoyFilters.
-func (r *restart) filterGaps() (gaps []result.Gap) {
-	settings := sets.New[string]()
-	for key := range r.repatched {
-		if pod := snapshot.Find(r.before.cluster.base.Pods, key); pod != nil {
-			settings.Insert(r.before.pendingSettings(pod)...)
-		}
-	}
-	if len(settings) == 0 {
-		return nil
-	}
-	reported := sets.New[snapshot.Key]()
-	for _, filter := range slices.Concat(r.edits.ProxyFilters[1], r.edits.ProxyFilters[0]) {
-		if !reported.Has(filter.Key()) {
-			reported.Insert(filter.Key())
-			gaps = append(gaps, effect.PendingSettings(filter.Ref(), sets.List(settings)))
-		}
-	}
-	return gaps
-}
-
 type patchID struct {
 	filter snapshot.Key
 	index  int
@@ -84,17 +60,19 @@ func (x *injector) patchesOf(pods []snapshot.Pod, filters []snapshot.EnvoyFilter
 	for _, view := range model.Views {
 		patcher := patch.New(&run.Run{View: view})
 		for _, proxy := range view.Proxies {
-			patches[proxy.Pod.Key()] = patchIDs(patcher.For(proxy))
+			patches[proxy.Pod.Key()] = patchIDs(patcher.For(proxy), proxy.Kind)
 		}
 	}
 	return patches
 }
 
-func patchIDs(selected *patch.Set) sets.Set[patchID] {
+func patchIDs(selected *patch.Set, proxy mesh.ProxyKind) sets.Set[patchID] {
 	ids := sets.New[patchID]()
 	for kind := range networking.EnvoyFilter_ApplyTo_name {
 		for _, p := range selected.Of(networking.EnvoyFilter_ApplyTo(kind)) {
-			ids.Insert(patchID{p.Filter.Key(), p.Index})
+			if patchcontext.Selects(p.Match.GetContext(), proxy) {
+				ids.Insert(patchID{p.Filter.Key(), p.Index})
+			}
 		}
 	}
 	return ids

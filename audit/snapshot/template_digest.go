@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"hash/fnv"
 	"maps"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/mesh-audit/mesh-audit/internal/shared/imageref"
 )
@@ -32,10 +34,28 @@ func WrittenIn(t *corev1.PodTemplateSpec) int64 {
 	own.Spec.ServiceAccountName = cmp.Or(t.Spec.ServiceAccountName, t.Spec.DeprecatedServiceAccount)
 	own.Spec.DeprecatedServiceAccount = ""
 	own.Spec.Volumes = withVolumeDefaults(t.Spec.Volumes)
+	own.Spec.Containers = withRoundedResources(t.Spec.Containers)
+	own.Spec.InitContainers = withRoundedResources(t.Spec.InitContainers)
 	text, _ := json.Marshal(own) // plain values: cannot fail
 	sum := fnv.New64a()
 	_, _ = apiDefaults.WriteString(sum, string(text))
 	return int64(sum.Sum64())
+}
+
+// withRoundedResources rounds quantities up to thousandths, as the API server does (SetDefaults_ResourceList).
+func withRoundedResources(written []corev1.Container) []corev1.Container {
+	containers := slices.Clone(written)
+	for i := range containers {
+		resources := containers[i].Resources.DeepCopy()
+		for _, list := range []corev1.ResourceList{resources.Limits, resources.Requests} {
+			for name, quantity := range list {
+				quantity.RoundUp(resource.Milli)
+				list[name] = quantity
+			}
+		}
+		containers[i].Resources = *resources
+	}
+	return containers
 }
 
 // withVolumeDefaults adds the defaults that apiDefaults does not remove (Kubernetes pkg/apis/core/v1/defaults.go).

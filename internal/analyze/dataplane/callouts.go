@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/model/patchcontext"
 )
 
 // Callout is a connection that a proxy itself opens, to an extension provider, a filter's service, a JWKS host or an endpoint picker.
@@ -148,7 +149,8 @@ func (all Callouts) OfFilters(proxy *mesh.Proxy) (list []*Callout) {
 	}
 	add := func(namespace string, svc *mesh.Service) {
 		for _, d := range v.declared[namespace] {
-			if patchesKind(d.context, proxy.Kind) && scope.AttachesForService(d.policy, namespace, proxy, svc) && !slices.Contains(list, d.Callout) {
+			applies := patchcontext.Selects(d.context, proxy.Kind) && scope.AttachesForService(d.policy, namespace, proxy, svc)
+			if applies && !slices.Contains(list, d.Callout) {
 				list = append(list, d.Callout)
 			}
 		}
@@ -164,8 +166,4 @@ func (all Callouts) OfFilters(proxy *mesh.Proxy) (list []*Callout) {
 		}
 	}
 	return list
-}
-
-func patchesKind(context networking.EnvoyFilter_PatchContext, kind mesh.ProxyKind) bool {
-	return context == networking.EnvoyFilter_ANY || (context == networking.EnvoyFilter_GATEWAY) == (kind == mesh.RouterProxy)
 }

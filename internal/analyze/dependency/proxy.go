@@ -17,6 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/model/patchcontext"
 	"github.com/mesh-audit/mesh-audit/internal/shared/podtext"
 )
 
@@ -179,8 +180,7 @@ func (x *Hosts) NamedIn(texts ...string) (hosts []string) {
 func envoyFilterStrings(cfg *snapshot.EnvoyFilter, kind mesh.ProxyKind) []string {
 	var out []string
 	for _, patch := range cfg.Spec.GetConfigPatches() {
-		context := patch.GetMatch().GetContext()
-		if context == networking.EnvoyFilter_ANY || (context == networking.EnvoyFilter_GATEWAY) == (kind == mesh.RouterProxy) {
+		if patchcontext.Selects(patch.GetMatch().GetContext(), kind) {
 			cluster := patch.GetMatch().GetCluster()
 			out = append(out, cfg.Annotations[ReferencedServices], cluster.GetName(), cluster.GetService())
 			out = append(out, stringsIn(patch.GetPatch().GetValue())...)

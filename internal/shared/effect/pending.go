@@ -10,6 +10,7 @@ import (
 const PendingSettingsCode result.GapCode = "pending-settings"
 
 // PendingSettings records that the new pods of a workload get the settings of an earlier change. It blocks no check.
+// Without a workload, it covers the pods that restart because the change edits proxy settings or an EnvoyFilter.
 func PendingSettings(workload result.Ref, settings []string) result.Gap {
 	return result.Gap{
 		Kind: result.Assumed, Code: PendingSettingsCode, Object: workload, Facts: settings,
