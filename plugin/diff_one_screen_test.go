@@ -138,15 +138,16 @@ func TestRowsCoverRenamedSubset(t *testing.T) {
 
 // No proxy gains or loses a cluster, because neither side defines the Service.
 func TestRowsOmitAssumedService(t *testing.T) {
-	routedTo := func(host string) string {
-		route := deskRoute("{route: [{destination: {host: " + host + ", port: {number: 80}}}]}")
+	routedTo := func(destination string) string {
+		route := deskRoute("{route: [{destination: {" + destination + "}}]}")
 		return writeMesh(t, []string{meshtest.Namespaces("books") + bookService("desk", "localhost") + route})
 	}
-	inside, outside := routedTo("desk"), routedTo("front.other.svc.cluster.local")
-	for _, sides := range [][2]string{{inside, outside}, {outside, inside}} {
+	const front = "host: front.other.svc.cluster.local, port: "
+	inside, samePort, ownPort := routedTo("host: desk"), routedTo(front+"{number: 80}"), routedTo(front+"{number: 3000}")
+	for _, sides := range [][2]string{{inside, samePort}, {samePort, inside}, {inside, ownPort}} {
 		_, out, errs := run(t, "diff", sides[0], sides[1], "--fail-on", "lost")
-		if strings.Contains(out, "cluster outbound|80||front") || !strings.Contains(out, "~ virtual host desk.books") {
-			t.Errorf("want a row for the route, and none for the cluster of front.other:\n%s%s", out, errs)
+		if regexp.MustCompile(`(?m)^  [-+] `).MatchString(out) || !strings.Contains(out, "~ virtual host desk.books") {
+			t.Errorf("want a row for the route, and none for the resources of front.other:\n%s%s", out, errs)
 		}
 	}
 }

@@ -9,6 +9,6 @@ const (
 	UnreleasedChartTopic result.GapTopic = "unreleased-chart" // omitted, because no release refers to it
 	DefaultValuesTopic   result.GapTopic = "default-values"   // rendered, although no release refers to it
 	AssumedGatewayTopic  result.GapTopic = "assumed-gateway"
-	AssumedServiceTopic  result.GapTopic = "assumed-service" // if the Service itself is missing, its fact is NAME.NAMESPACE
+	AssumedServiceTopic  result.GapTopic = "assumed-service" // if the sizes omit the Service, its fact is NAME.NAMESPACE
 	AssumedJWKSTopic     result.GapTopic = "assumed-jwks"
 )
