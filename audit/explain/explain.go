@@ -5,7 +5,6 @@ package explain
 import (
 	"cmp"
 	"fmt"
-	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/cause"
@@ -106,12 +105,17 @@ type Calls struct {
 	ways    *follow.Follower
 	secrets *missingSecrets // set on first use
 
-	dependencies func() *dependency.Index
+	dependencies *dependency.Index // set on first use
 }
 
 // NewCalls makes a Calls.
-func NewCalls(m *mesh.Mesh) *Calls {
-	return &Calls{mesh: m, ways: follow.New(m), dependencies: sync.OnceValue(func() *dependency.Index { return dependency.New(m, nil) })}
+func NewCalls(m *mesh.Mesh) *Calls { return &Calls{mesh: m, ways: follow.New(m)} }
+
+func (c *Calls) dependencyIndex() *dependency.Index {
+	if c.dependencies == nil {
+		c.dependencies = dependency.New(c.mesh, nil)
+	}
+	return c.dependencies
 }
 
 // Explain is the function Call.
@@ -120,7 +124,7 @@ func (c *Calls) Explain(namespace, pod string, q Question) (*Answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	x.dependencies = c.dependencies
+	x.dependencies = c.dependencyIndex
 	if q.AssumeSecrets {
 		return x.call(q, &missingSecrets{})
 	}
