@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/reason"
 )
 
 // because joins changed inputs: by "or" those of which each may be the cause.
@@ -37,6 +38,9 @@ func (v *diffView) inputTexts(inputs []*result.Input) []string {
 			if !v.told[in.ID] {
 				v.told[in.ID] = true
 				text += fieldsText(in.Fields)
+			}
+			if in.Unknown {
+				text = strings.Join(append([]string{text}, reason.EditedLimitations(v.Diff, in)...), "; ")
 			}
 			out = append(out, text)
 		case n > 1:

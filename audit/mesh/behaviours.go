@@ -77,6 +77,9 @@ type Behaviours struct {
 	WasmFailurePolicy    bool // SIZE-27: a WasmPlugin's failStrategy is a failure policy, for proxies of 1.25 on; before, the flag fail_open
 	WasmFailurePolicyAll bool // SIZE-27: … for all proxies
 
+	PostQuantumPolicy bool // FLAG-98: COMPLIANCE_POLICY can be pqc
+	FIPS1403Policy    bool // FLAG-98: COMPLIANCE_POLICY can be fips-140-3
+
 	NativeSidecarPorts    bool // IN-2: a named target port can belong to a native sidecar container
 	NativeSidecars        bool // INJ-1: sidecars are native by default
 	InterfaceNamesChecked bool // INJ-2: the injector validates the annotations that name network interfaces
@@ -171,6 +174,8 @@ var behaviours = []behaviour{
 	{"REG-26", []Version{{1, 32, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.XBackends = true }},
 	{"FLAG-21", []Version{{1, 28, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.AlphaInference = false }},
 	{"FLAG-21", []Version{{1, 28, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.StableInference = true }},
+	{"FLAG-98", []Version{{1, 27, 0, ""}}, func(b *Behaviours) { b.PostQuantumPolicy = true }},
+	{"FLAG-98", []Version{{1, 31, 0, ""}}, func(b *Behaviours) { b.FIPS1403Policy = true }},
 	{"GWA-14", []Version{{1, 29, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.StableGateways = true }},
 	{"GWA-15", []Version{{1, 24, 3, ""}}, func(b *Behaviours) { b.OwnGatewaysOnly = true }},
 	{"GWA-15", []Version{{1, 29, 5, ""}, {1, 30, 2, ""}}, func(b *Behaviours) { b.OwnGatewaysOnly = false }},

@@ -1,12 +1,11 @@
 package mesh
 
 import (
-	"slices"
 	"sort"
 	"strconv"
-	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/gatewayapi"
+	"github.com/mesh-audit/mesh-audit/internal/shared/istiodenv"
 )
 
 // Flags are istiod's environment variables that change what it sends (digest
@@ -92,12 +91,12 @@ type Flags struct {
 
 	GatewayAPI       gatewayapi.Flags
 	IngressNamespace string // K8S_INGRESS_NS
+	CompliancePolicy string // COMPLIANCE_POLICY
 
 	// Set holds the variables found on the istiod that differ from the
 	// version's default and that the model knows.
 	Set map[string]string
-	// Unknown are PILOT_* and ENABLE_* variables that are set and that the
-	// model does not read; each becomes a gap.
+	// Unknown are the variables that are set and whose effect is not modeled. Each becomes a gap.
 	Unknown []string
 }
 
@@ -106,9 +105,7 @@ type Flags struct {
 // pkg/env), and is named in Unknown as "NAME=value".
 func FlagsOf(v Version, env map[string]string) Flags {
 	f := Flags{Set: map[string]string{}}
-	known := map[string]bool{}
 	for _, row := range flags {
-		known[row.name] = true
 		def := row.defaultAt(v)
 		_ = row.set(&f, def)
 		value, found := env[row.name]
@@ -123,11 +120,8 @@ func FlagsOf(v Version, env map[string]string) Flags {
 			f.Set[row.name] = value
 		}
 	}
-	for name := range env {
-		if known[name] || !strings.HasPrefix(name, "PILOT_") && !strings.HasPrefix(name, "ENABLE_") {
-			continue
-		}
-		if !slices.Contains(noEffect, name) {
+	for name, value := range env {
+		if istiodenv.Lookup(name).IsLimitation(v.Minor, value) {
 			f.Unknown = append(f.Unknown, name)
 		}
 	}

@@ -3,6 +3,8 @@ package mesh
 import (
 	"strconv"
 	"time"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/istiodenv"
 )
 
 // since is a flag's default from a version on; the first row of a flag holds
@@ -173,33 +175,11 @@ var flags = []flag{
 	boolFlag("PILOT_ENABLE_GATEWAY_API", always("true"), func(f *Flags) *bool { return &f.GatewayAPI.Enabled }),
 	boolFlag("PILOT_ENABLE_ALPHA_GATEWAY_API", always("false"), func(f *Flags) *bool { return &f.GatewayAPI.Alpha }),
 	born(26, boolFlag("ENABLE_GATEWAY_API_MANUAL_DEPLOYMENT", always("true"), func(f *Flags) *bool { return &f.GatewayAPI.Manual })),
+	born(27, boolFlag(istiodenv.InferenceExtension, always("false"), func(f *Flags) *bool { return &f.GatewayAPI.Inference })),
+	textFlag(istiodenv.CompliancePolicy, "", func(f *Flags) *string { return &f.CompliancePolicy }),
 	textFlag("PILOT_GATEWAY_API_CONTROLLER_NAME", "istio.io/gateway-controller", func(f *Flags) *string { return &f.GatewayAPI.Controller }),
 	textFlag("PILOT_GATEWAY_API_DEFAULT_GATEWAYCLASS_NAME", "istio", func(f *Flags) *string { return &f.GatewayAPI.DefaultClass }),
 	textFlag("K8S_INGRESS_NS", "istio-system", func(f *Flags) *string { return &f.IngressNamespace }),
 	textFlag("PILOT_PERSISTENT_SESSION_LABEL", "istio.io/persistent-session", func(f *Flags) *string { return &f.PersistentSessionLabel }),
 	textFlag("PILOT_PERSISTENT_SESSION_HEADER_LABEL", "istio.io/persistent-session-header", func(f *Flags) *string { return &f.PersistentSessionHeaderLabel }),
-}
-
-// noEffect are variables that istiod reads and that change nothing of what a
-// sidecar or gateway gets: caches, timing, status, certificates, injection,
-// what only ambient or other clusters use.
-var noEffect = []string{
-	"ENABLE_CA_SERVER", "ENABLE_CLUSTER_TRUST_BUNDLE_API", "ENABLE_DEBUG_ENDPOINT_AUTH", "ENABLE_DEBUG_ON_HTTP",
-	"ENABLE_LAZY_SIDECAR_EVALUATION",
-	"ENABLE_LEADER_ELECTION", "ENABLE_NATIVE_SIDECARS", "ENABLE_PROXY_FIND_POD_BY_IP", "ENABLE_VTPROTOBUF",
-	"ENABLE_XDS_API_GENERATOR_AUTH",
-	"PILOT_ANALYSIS_INTERVAL", "PILOT_CA_CERT_CONFIGMAP", "PILOT_CERT_PROVIDER", "PILOT_CONVERT_SIDECAR_SCOPE_CONCURRENCY",
-	"PILOT_CRL_CONFIGMAP", "PILOT_DEBOUNCE_AFTER", "PILOT_DEBOUNCE_MAX", "PILOT_DISABLE_SELF_SIGNED_CA", "PILOT_DISTRIBUTION_HISTORY_RETENTION",
-	"PILOT_ENABLE_AGENTGATEWAY", "PILOT_ENABLE_ANALYSIS", "PILOT_ENABLE_CA_CRL",
-	"PILOT_ENABLE_CDS_CACHE", "PILOT_ENABLE_CONFIG_DISTRIBUTION_TRACKING",
-	"PILOT_ENABLE_EDS_DEBOUNCE", "PILOT_ENABLE_GATEWAY_API_COPY_LABELS_ANNOTATIONS",
-	"PILOT_ENABLE_GATEWAY_API_DEPLOYMENT_CONTROLLER", "PILOT_ENABLE_GATEWAY_API_GATEWAYCLASS_CONTROLLER",
-	"PILOT_ENABLE_GATEWAY_API_STATUS", "PILOT_ENABLE_NODE_UNTAINT_CONTROLLERS", "PILOT_ENABLE_RDS_CACHE",
-	"PILOT_ENABLE_REMOTE_CREDENTIALS_CONTROLLER", "PILOT_ENABLE_STATUS", "PILOT_ENABLE_WDS_DEBOUNCE", "PILOT_ENABLE_WORKLOAD_ENTRY_AUTOREGISTRATION",
-	"PILOT_ENABLE_XDS_CACHE", "PILOT_ENABLE_XDS_IDENTITY_CHECK", "PILOT_ENVOY_FILTER_STATS",
-	"PILOT_INSECURE_MULTICLUSTER_KUBECONFIG_OPTIONS", "PILOT_IP_AUTOALLOCATE_IPV4_PREFIX", "PILOT_IP_AUTOALLOCATE_IPV6_PREFIX",
-	"PILOT_JWT_PUB_KEY_REFRESH_INTERVAL", "PILOT_MAX_REQUESTS_PER_SECOND", "PILOT_MULTICLUSTER_KUBECONFIG_PATH",
-	"PILOT_NODE_UNTAINT_CHECK_ZTUNNEL", "PILOT_NODE_UNTAINT_CONTROLLERS_TAINT_NAME", "PILOT_PUSH_THROTTLE", "PILOT_REMOTE_CLUSTER_TIMEOUT", "PILOT_STATUS_BURST",
-	"PILOT_STATUS_MAX_WORKERS", "PILOT_STATUS_QPS", "PILOT_STATUS_UPDATE_INTERVAL", "PILOT_WORKLOAD_ENTRY_GRACE_PERIOD",
-	"PILOT_XDS_CACHE_INDEX_CLEAR_INTERVAL", "PILOT_XDS_CACHE_SIZE", "PILOT_XDS_CACHE_STATS",
 }

@@ -3,7 +3,6 @@ package mesh
 import (
 	"cmp"
 	"slices"
-	"strconv"
 
 	networking "istio.io/api/networking/v1alpha3"
 	corev1 "k8s.io/api/core/v1"
@@ -11,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/gatewayapi"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/istiodenv"
 )
 
 // routing adds what istiod makes of the Gateway API and of Ingresses to the lists
@@ -61,7 +61,7 @@ func (v *View) routingInput(snap *snapshot.Snapshot) *gatewayapi.Input {
 			Service: v.Config.GetIngressService(), Namespace: v.Flags.IngressNamespace,
 		},
 	}
-	in.Flags.Inference = v.mayEnableInference(snap)
+	in.Flags.Inference = in.Flags.Inference || v.isFlagUnknown(snap, istiodenv.InferenceExtension)
 	_, isAlphaKnown := snap.Overrides.Env["PILOT_ENABLE_ALPHA_GATEWAY_API"]
 	mayEnableAlpha := in.Flags.Alpha || v.Istiod == nil && !isAlphaKnown
 	in.Flags.XBackends = mayEnableAlpha && v.Behaviours.GatewayAPI.XBackends
@@ -91,13 +91,10 @@ func finder[T any](list []T, v *View, meta func(*T) *snapshot.Meta) func(namespa
 	}
 }
 
-// mayEnableInference is false if istiod is known to reject InferencePools, as it does by default (FLAG-21).
-// The flag has no row in the table, because its effects are not modeled, and a snapshot keeps only its name.
-func (v *View) mayEnableInference(snap *snapshot.Snapshot) bool {
-	const name = "ENABLE_GATEWAY_API_INFERENCE_EXTENSION"
-	if value, isSet := snap.Overrides.Env[name]; isSet {
-		enabled, _ := strconv.ParseBool(value) // istiod treats an invalid value as unset
-		return enabled
+// isFlagUnknown reports whether the input lacks the value of a variable of istiod.
+func (v *View) isFlagUnknown(snap *snapshot.Snapshot, name string) bool {
+	if _, isSet := snap.Overrides.Env[name]; isSet {
+		return false
 	}
-	return v.Istiod == nil || slices.ContainsFunc(v.Istiod.Env, func(e snapshot.EnvVar) bool { return e.Name == name })
+	return v.Istiod == nil || slices.ContainsFunc(v.Istiod.Env, func(e snapshot.EnvVar) bool { return e.Name == name && e.From != "" })
 }

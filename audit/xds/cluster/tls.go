@@ -13,6 +13,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/compliance"
 )
 
 const (
@@ -148,6 +149,7 @@ func (cb *clusterBuilder) istioMutual(c *cluster, o *policyOptions, tls *network
 	if c.dfp && o.direction == outbound {
 		c.setAutoSNI(tls)
 	}
+	compliance.Enforce(cb.View, common)
 	return context
 }
 
@@ -198,6 +200,7 @@ func (cb *clusterBuilder) customTLS(c *cluster, o *policyOptions, tls *networkin
 	if c.isHTTP2() {
 		common.AlpnProtocols = []string{"h2"}
 	}
+	compliance.Enforce(cb.View, common)
 	return context, true
 }
 

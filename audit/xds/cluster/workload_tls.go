@@ -8,6 +8,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/compliance"
 )
 
 // serverCertificates returns the files that replace a proxy's workload certificate, if its metadata names any.
@@ -73,5 +74,6 @@ func TunnelTLS(p *mesh.Proxy, peerPrefixes ...string) *tlsv3.CommonTlsContext {
 		check.MatchTypedSubjectAltNames = append(check.MatchTypedSubjectAltNames,
 			&tlsv3.SubjectAltNameMatcher{SanType: tlsv3.SubjectAltNameMatcher_URI, Matcher: peer})
 	}
+	compliance.Enforce(p.View, common)
 	return common
 }

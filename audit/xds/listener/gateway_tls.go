@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/xds/cluster"
+	"github.com/mesh-audit/mesh-audit/internal/predict/compliance"
 )
 
 const secretCASuffix = "-cacert"
@@ -70,6 +71,7 @@ func (t serverTLS) context(b *Builder, p *mesh.Proxy) *tlsv3.DownstreamTlsContex
 			common.AlpnProtocols = written
 		}
 	}
+	compliance.Enforce(b.View, common)
 	return &tlsv3.DownstreamTlsContext{
 		CommonTlsContext:         common,
 		RequireClientCertificate: wrapperspb.Bool(demand),

@@ -6,6 +6,7 @@ import (
 	meshconfig "istio.io/api/mesh/v1alpha1"
 
 	"github.com/mesh-audit/mesh-audit/audit/xds/cluster"
+	"github.com/mesh-audit/mesh-audit/internal/predict/compliance"
 )
 
 // meshCiphers are the cipher suites of Istio mTLS (Istio
@@ -40,5 +41,6 @@ func (in *inboundBuilder) meshTLS(http bool) *tlsv3.DownstreamTlsContext {
 	if combined := common.GetCombinedValidationContext(); combined != nil {
 		combined.DefaultValidationContext.MatchSubjectAltNames = cluster.TrustDomainMatchers(in.View)
 	}
+	compliance.Enforce(in.View, common)
 	return &tlsv3.DownstreamTlsContext{CommonTlsContext: common, RequireClientCertificate: wrapperspb.Bool(true)}
 }

@@ -40,6 +40,7 @@ var rules = []func(*Comparison){
 	(*Comparison).checkAmbient,
 	(*Comparison).checkHiddenProviders,
 	(*Comparison).checkUnknownPickers,
+	(*Comparison).checkDisabledBackends,
 	(*Comparison).checkExtensionHosts,
 	(*Comparison).checkHeadlessPorts,
 	(*Comparison).checkPodAddresses,

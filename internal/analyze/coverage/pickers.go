@@ -2,8 +2,10 @@ package coverage
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
@@ -35,4 +37,25 @@ func (c *Comparison) losesClusterOf(namespace string, before, after *mesh.Proxy)
 			return c.Base.HasPortCluster(before, svc.Host, port.Number) && !c.Head.HasPortCluster(after, svc.Host, port.Number)
 		})
 	})
+}
+
+// checkDisabledBackends reports a backend that is not modeled, and that the change makes invalid, for example with a flag of istiod.
+// The trace cannot show that its requests worked before.
+func (c *Comparison) checkDisabledBackends() {
+	for i := range c.Base.Mesh.Gaps {
+		gap := &c.Base.Mesh.Gaps[i]
+		if gap.Code != "unmodeled-backend" || slices.ContainsFunc(c.edits, func(in result.Input) bool { return in.Base == gap.Object }) {
+			continue
+		}
+		for j := range c.Head.Mesh.Idle {
+			idle := &c.Head.Mesh.Idle[j]
+			isSameBackend := keyOf(idle.Object) == keyOf(gap.Object) && idle.Field == gap.Field
+			if isSameBackend && idle.Fails != "" && !strings.HasPrefix(idle.Missing.Kind, "InferencePool") {
+				c.gaps.Block("disabled-backend", idle.Object,
+					effect.Problem("%s becomes invalid, and it might receive requests today.", idle.Field).
+						Explain("After the change, %s.", effect.Wording(idle.Text)).
+						Next("Check that no client uses this backend."))
+			}
+		}
+	}
 }

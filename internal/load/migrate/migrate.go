@@ -7,10 +7,16 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/istiodenv"
 )
 
 // Snapshot derives what the given format did not store, and adds a gap for what cannot be derived.
 func Snapshot(s *snapshot.Snapshot, format byte) {
+	if format < 17 {
+		for _, cluster := range s.Clusters() {
+			enableInference(cluster)
+		}
+	}
 	if format < provenanceFormat {
 		for _, cluster := range s.Clusters() {
 			migrateProvenance(cluster)
@@ -24,6 +30,17 @@ func Snapshot(s *snapshot.Snapshot, format byte) {
 	}
 	if format < 3 {
 		s.Gaps = append(s.Gaps, missingRoutes(s)...)
+	}
+}
+
+// enableInference gives the inference flag a value. Formats up to 16 stored only its name, which meant that it was enabled.
+func enableInference(s *snapshot.Snapshot) {
+	for i := range s.Istiods {
+		for j := range s.Istiods[i].Env {
+			if variable := &s.Istiods[i].Env[j]; variable.Name == istiodenv.InferenceExtension && variable.From == "" {
+				variable.Value = "true"
+			}
+		}
 	}
 }
 

@@ -141,7 +141,11 @@ func unmodeledVariables(istiod *snapshot.Istiod) sets.Set[string] {
 	for _, variable := range istiod.Env {
 		env[variable.Name] = variable.Value
 	}
-	return sets.New(mesh.FlagsOf(mesh.Version{}, env).Unknown...)
+	version, isKnown := mesh.ParseVersion(imageref.Tag(istiod.Image))
+	if !isKnown {
+		version, _ = mesh.ParseVersion(snapshot.DefaultVersion) // it is valid
+	}
+	return sets.New(mesh.FlagsOf(version, env).Unknown...)
 }
 
 // hasInjectorGap reports whether the head already has a gap for a label that selects a missing revision, directly or through a tag.

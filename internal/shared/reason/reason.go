@@ -125,16 +125,43 @@ func unknownResults(d *result.Diff) (reasons []result.DiffReason) {
 }
 
 // unknownEffectText counts the changed resources whose effect is unknown, and gives the limitation behind the first.
+// It prefers a limitation that the change adds or removes, such as that of an edited istiod variable.
 func unknownEffectText(d *result.Diff) string {
 	text := textui.Count(d.Summary.Unknown, "changed resource has", "changed resources have") + " an unknown effect"
 	for i := range d.Inputs {
-		for j := 0; d.Inputs[i].Unknown && j < len(d.Gaps); j++ {
-			if g := &d.Gaps[j]; g.Kind == result.Unmodelled && !g.Beside && g.Side != "base" && g.Object == d.Inputs[i].Ref() {
+		in := &d.Inputs[i]
+		if !in.Unknown {
+			continue
+		}
+		if edited := EditedLimitations(d, in); len(edited) > 0 {
+			return text + ". " + Subject(in.Ref()) + edited[0]
+		}
+		for j := range d.Gaps {
+			if g := &d.Gaps[j]; isLimitation(g) && g.Side != "base" && g.Object == in.Ref() {
 				return text + ". " + Subject(g.Object) + g.Text
 			}
 		}
 	}
 	return text
+}
+
+func isLimitation(g *result.Gap) bool { return g.Kind == result.Unmodelled && !g.Beside }
+
+// EditedLimitations describes the limitations that only one version of an edited resource has.
+func EditedLimitations(d *result.Diff, in *result.Input) (texts []string) {
+	if in.Base.IsZero() || in.Head.IsZero() {
+		return nil
+	}
+	for i := range d.Gaps {
+		switch g := &d.Gaps[i]; {
+		case !isLimitation(g):
+		case g.Side == "head" && g.Object == in.Head:
+			texts = append(texts, g.Text)
+		case g.Side == "base" && g.Object == in.Base:
+			texts = append(texts, "before the change, "+g.Text)
+		}
+	}
+	return texts
 }
 
 // Subject returns the prefix that names a resource or file in a message. It is empty if the object has no name.

@@ -1,0 +1,1 @@
+../../../internal/shared/istiodenv/istiodenv.go
