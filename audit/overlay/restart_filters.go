@@ -27,7 +27,7 @@ func (r *restart) repatchedPods() sets.Set[snapshot.Key] {
 			next = r.after.Target(&pod)
 		}
 		running = append(running, pod)
-		restarted = append(restarted, r.reinjected(pod, current, next))
+		restarted = append(restarted, r.reinjected(pod, pod.Labels, current, next))
 	}
 	pods := sets.New[snapshot.Key]()
 	for _, filters := range r.edits.ProxyFilters {
