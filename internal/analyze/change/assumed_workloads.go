@@ -3,7 +3,6 @@ package change
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	networking "istio.io/api/networking/v1alpha3"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -27,14 +26,6 @@ func isAssumedServer(network *dataplane.Network, host string) bool {
 	key, isAssumed := inventory.AssumedBackend(network.Mesh.Snapshot, host)
 	key.Kind = "WorkloadEntry"
 	return isAssumed && snapshot.Find(network.Mesh.Snapshot.WorkloadEntries, key).Labels[unseen.ServerLabel] != ""
-}
-
-// isOfAssumedSidecar reports the pod or namespace of an assumed sidecar, which only a saved report has on its side.
-func isOfAssumedSidecar(edit result.GeneratedEdit) bool {
-	ref := edit.Ref()
-	isOneSided := edit.Base.IsZero() || edit.Head.IsZero()
-	isSidecarPod := ref.Kind == "Pod" && strings.HasPrefix(ref.Name, unseen.SidecarName)
-	return edit.Assumed && isOneSided && (ref.Kind == "Namespace" || isSidecarPod)
 }
 
 // isAssumed reports whether only an assumed sidecar or server shows a verdict.
