@@ -38,7 +38,8 @@ func (r *run) recordUnevaluatedFiles(files []source.Path, reason effect.Message)
 	summary := &r.out.Summary
 	for _, file := range files {
 		summary.referenced.add(file.Key(), compared)
-		if digest := significantFile(file); digest != "" {
+		digest := r.programInput(file).digest
+		if digest != "" {
 			part := Unanalyzed{Object: fileRef(file.String()), Digest: digest, Reason: reason, code: unevaluatedCode}
 			summary.Unanalyzed = append(summary.Unanalyzed, part)
 		}
@@ -64,7 +65,7 @@ func (r *run) collectPrograms(inputs *templateInputs) {
 		}
 	}
 	used := reachable(reachable(defining, importers), imports)
-	r.recordUnevaluatedFiles(withMentionedFiles(used), generatesTraffic)
+	r.recordUnevaluatedFiles(r.withMentionedFiles(used), generatesTraffic)
 	for _, file := range used {
 		text, _ := file.Read() // it was read before
 		inputs.files = append(inputs.files, file)
@@ -126,7 +127,7 @@ func (r *run) collectAnnotatedYAML(inputs *templateInputs) {
 		return
 	}
 	reason := effect.Problem("it is an input of ytt, whose code is in YAML comments.").Next(renderOrExclude)
-	templates = withMentionedFiles(templates)
+	templates = r.withMentionedFiles(templates)
 	r.recordUnevaluatedFiles(templates, reason)
 	var used valuePaths
 	for _, file := range templates {

@@ -51,7 +51,7 @@ func (s *step) recordUnreadFiles(file source.Path, advice string) {
 		}
 	}
 	why := omission{deployed, "helmfile " + s.object.Name + " might use this file, but cannot be evaluated", advice}
-	mentioned := withMentionedFiles(slices.Concat(computedFiles(file.Dir(), string(text)), named, []source.Path{file}))
+	mentioned := s.withMentionedFiles(slices.Concat(computedFiles(file.Dir(), string(text)), named, []source.Path{file}))
 	s.recordUnread(slices.Concat(beside, mentioned), why)
 	for _, other := range named { // a template can include a file with any extension
 		s.unreadFiles[other.Key()] = why
@@ -103,10 +103,10 @@ func (s *step) recordBranches(file source.Path, all map[string]*helmfile.Result,
 		}
 		s.helmfileTemplates[at.Key()] = t
 		for _, dir := range slices.Compact([]source.Path{at.Dir(), file.Dir()}) { // the paths in a base are relative to the helmfile
-			s.recordUnread(filesNamedIn(dir, strings.Join(linesNotIn(t.output, t.code), "\n")), t.branches)
+			s.recordUnread(s.filesNamedIn(dir, strings.Join(linesNotIn(t.output, t.code), "\n")), t.branches)
 			for line := range strings.Lines(t.code) {
 				if unset := unsetVariablesIn(line, variables); len(unset) > 0 {
-					s.recordUnread(withMentionedFiles(computedFiles(dir, line)), s.omissionFor(unset))
+					s.recordUnread(s.withMentionedFiles(computedFiles(dir, line)), s.omissionFor(unset))
 				}
 			}
 		}
@@ -128,12 +128,12 @@ func helmfileCode(file source.Path, text string) string {
 }
 
 // filesNamedIn returns the files that a text names, directly or through others.
-func filesNamedIn(dir source.Path, text string) []source.Path {
+func (r *run) filesNamedIn(dir source.Path, text string) []source.Path {
 	files := computedFiles(dir, text)
 	for _, at := range mentionedPaths(dir, text) {
 		files = append(files, filesBelow(at)...)
 	}
-	return withMentionedFiles(files)
+	return r.withMentionedFiles(files)
 }
 
 // unsetVariablesIn returns the environment variables that a template reads, but that --var does not supply.

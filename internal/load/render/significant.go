@@ -75,9 +75,24 @@ var (
 )
 
 // mentionedPaths returns the files and directories that a text names relative to dir. A variable in a name matches any text.
-func mentionedPaths(dir source.Path, text string) (paths []source.Path) {
+func mentionedPaths(dir source.Path, text string) []source.Path {
+	return existingPaths(dir, pathWords(text))
+}
+
+// pathWords returns the distinct words of a text that might be paths, as glob patterns.
+func pathWords(text string) (words []string) {
 	text = interpolation.ReplaceAllString(ownDirectory.ReplaceAllString(text, "."), "*")
-	for _, word := range slices.Compact(slices.Sorted(slices.Values(pathWord.FindAllString(text, -1)))) {
+	for field := range strings.FieldsSeq(text) {
+		if strings.ContainsAny(field, "./") { // much faster than the pattern
+			words = append(words, pathWord.FindAllString(field, -1)...)
+		}
+	}
+	slices.Sort(words)
+	return slices.Compact(words)
+}
+
+func existingPaths(dir source.Path, words []string) (paths []source.Path) {
+	for _, word := range words {
 		at := dir.Join(word)
 		if word[0] == '/' || strings.Contains(word, "**") || at.Contains(dir) {
 			continue
@@ -99,22 +114,4 @@ func filesBelow(at source.Path) (files []source.Path) {
 		return true
 	})
 	return files
-}
-
-// withMentionedFiles adds the files that the given files name, directly or through others.
-func withMentionedFiles(files []source.Path) (all []source.Path) {
-	seen := map[string]bool{}
-	for pending := slices.Clone(files); len(pending) > 0; pending = pending[1:] {
-		file := pending[0]
-		if seen[file.Key()] || documentation.MatchString(file.Base()) {
-			continue
-		}
-		seen[file.Key()] = true
-		all = append(all, file)
-		text, _ := file.Read() // an unreadable file names no others
-		for _, at := range mentionedPaths(file.Dir(), withoutComments(codeComment.ReplaceAllString(string(text), " "))) {
-			pending = append(pending, filesBelow(at)...)
-		}
-	}
-	return all
 }
