@@ -52,7 +52,22 @@ func (r *Repository) printUnassigned(p *textui.Printer) {
 	if r.Root != "." {
 		fix += " In that file, paths start at the repository's root."
 	}
-	section.Notes(textui.Note{Label: "fix", Text: fix})
+	section.Notes(append(r.conflictNotes(), textui.Note{Label: "fix", Text: fix})...)
+}
+
+// conflictNotes explains why paths cannot be in the same environment as others.
+func (r *Repository) conflictNotes() (notes []textui.Note) {
+	const maxConflicts = 3
+	for _, c := range r.conflicts[:min(len(r.conflicts), maxConflicts)] {
+		name := strings.TrimPrefix(c.Object.Namespace+"/"+c.Object.Name, "/")
+		notes = append(notes, textui.Note{Label: "cause", Text: fmt.Sprintf(
+			"%s is excluded, because it and %s define %s %s differently. If both are deployed to one cluster, keep one definition.",
+			c.Sources[0], c.Sources[1], c.Object.Kind, name)})
+	}
+	if more := len(r.conflicts) - maxConflicts; more > 0 {
+		notes = append(notes, textui.Note{Label: "cause", Text: textui.Count(more, "more path has", "more paths have") + " such a conflict."})
+	}
+	return notes
 }
 
 func (e *Environment) print(p *textui.Printer) {

@@ -29,6 +29,7 @@ type Repository struct {
 	Environments []*Environment // the first is the default
 	Installers   []render.Installer
 	Unassigned   []string
+	conflicts    []render.Conflict // see render.Survey.Conflicts
 	// Generator is the command of --render, or "".
 	Generator string
 }
@@ -137,6 +138,7 @@ func (d *discovery) addEnvironments(ctx context.Context, repo *Repository, exclu
 	}
 	d.hints, d.installers = survey.Versions, survey.Installers
 	repo.Installers, repo.Unassigned = survey.Installers, survey.Unassigned
+	repo.conflicts = survey.Conflicts
 	for _, found := range survey.Environments {
 		found.Exclude = slices.Concat(exclude, found.Exclude)
 		environments, err := d.split(ctx, found)

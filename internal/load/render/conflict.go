@@ -152,12 +152,13 @@ type inventory struct {
 	parts    []*part
 	partOf   map[*entry]*part
 	versions map[source.ID][]definition
+	disputed map[[2]*part]result.Ref // the first resource that two rivals define differently, for both orders
 
 	ofEntries, ofDestinations *Conflict // the first of each kind
 }
 
 func (r *run) newInventory(roots []*entry, steps []*step) *inventory {
-	inv := &inventory{run: r, partOf: map[*entry]*part{}, versions: map[source.ID][]definition{}}
+	inv := &inventory{run: r, partOf: map[*entry]*part{}, versions: map[source.ID][]definition{}, disputed: map[[2]*part]result.Ref{}}
 	for _, e := range roots {
 		inv.partOf[e] = newPart(e)
 		inv.parts = append(inv.parts, inv.partOf[e])
@@ -207,6 +208,8 @@ func (inv *inventory) add(id source.ID, d definition) {
 		case a != b && !a.named && !b.named && !slices.Contains(a.rivals, b) && d.conflictsWith(other) &&
 			!inv.waitsFor(a, b) && !inv.waitsFor(b, a):
 			a.rivals, b.rivals = append(a.rivals, b), append(b.rivals, a)
+			inv.disputed[[2]*part{a, b}] = object
+			inv.disputed[[2]*part{b, a}] = object
 			inv.ofEntries = cmp.Or(inv.ofEntries, &Conflict{Object: object})
 			for _, p := range []*part{a, b} {
 				if len(p.rivals) == 1 {
