@@ -29,6 +29,7 @@ func limitationsOf(gaps []result.Gap) limitations {
 		case g.Kind == result.Unread, g.Blocking():
 			l.blocking = append(l.blocking, g)
 		case g.Topic == effect.AssumedJWKSTopic: // too small to affect the summary's figures
+		case g.Topic == effect.AssumedValuesTopic: // listed with --all
 		case g.Topic != "":
 			l.byTopic[g.Topic]++
 		case !g.Beside && (g.Kind != result.Assumed || g.Counted):

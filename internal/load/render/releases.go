@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // DeclaredRelease is a release in the settings file, for charts that Terraform or a script installs.
@@ -112,4 +113,5 @@ func (s *step) skipValues(in *installation, from, problem string, identity ...an
 	in.guessed, in.lacksValues, in.otherInputs = true, true, append(in.otherInputs, identity...)
 	s.dependsOnValues("the Helm values in "+from+", which "+problem, identity...)
 	s.assume("the Helm values in %s are not available, so the release was evaluated without them", from)
+	s.setTopic(effect.AssumedValuesTopic)
 }

@@ -8,6 +8,7 @@ const (
 	OtherRepositoryTopic result.GapTopic = "other-repository"
 	UnreleasedChartTopic result.GapTopic = "unreleased-chart" // omitted, because no release refers to it
 	DefaultValuesTopic   result.GapTopic = "default-values"   // rendered, although no release refers to it
+	AssumedValuesTopic   result.GapTopic = "assumed-values"   // rendered, although the input lacks some of its values
 	AssumedGatewayTopic  result.GapTopic = "assumed-gateway"
 	AssumedServiceTopic  result.GapTopic = "assumed-service" // if the sizes omit the Service, its fact is NAME.NAMESPACE
 	AssumedJWKSTopic     result.GapTopic = "assumed-jwks"
