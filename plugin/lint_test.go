@@ -83,6 +83,7 @@ func TestLintCases(t *testing.T) {
 		"107-input": "MA1011 Service models/jina", "109-input": "MA2008 Gateway edge/site", "113-input": "MA1012 ServiceEntry vpn/proxy-pac-vip",
 		"117-input": "MA2030 VirtualService istio-system/cart-timeout", "119-input": "MA2032 Service shop/cart",
 		"11-base": "MA3010 EnvoyFilter edge/call-quota", "123-input": "MA1014 Gateway.gateway.networking.k8s.io infra/public",
+		"11-head":  "MA3010 EnvoyFilter edge/call-quota", // this version of istiod drops the annotated cluster again (istio/istio#62067)
 		"15-input": "MA1013 Service store/cache", "17-input": "MA3002 ServiceEntry bi/db-west", "19-input": "MA3001 ServiceEntry web/partner",
 		"23-base": "MA1005 DestinationRule egress-config/news", "25-input": "MA2001 VirtualService demo/hello",
 		"27-head":  "MA2008 Gateway test/mine", // the change that was asked about

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 )
 
 var envoyFilterClusterMissing = &Rule{
@@ -22,5 +23,23 @@ var envoyFilterClusterMissing = &Rule{
 				p.reportCallout(m, fmt.Sprintf("the pool's gateway does not receive cluster %s of the endpoint picker", m.Cluster))
 			}
 		}
+		p.reportDroppedReferences()
 	},
+}
+
+// reportDroppedReferences warns of the clusters that gateways have only until a route changes.
+func (p *Pass) reportDroppedReferences() {
+	for g, proxy := range p.gateways() {
+		for _, c := range p.dependencies.DroppedCallouts(p.Ways.Network(), proxy) {
+			field := c.Field
+			if p.metaOf(c.Source).Annotations[dependency.ReferencedServices] != "" { // otherwise another EnvoyFilter lists the host
+				field = "metadata.annotations[" + dependency.ReferencedServices + "]"
+			}
+			p.Report(result.Finding{
+				Severity: result.SeverityWarning, Object: c.Source, Field: field, Symptom: c.Consequence(),
+				Message: fmt.Sprintf("EnvoyFilter refers to cluster %s, which gateways lose at the next route change", c.Cluster),
+				Cause:   dependency.DroppedReference(proxy) + " " + dependency.KeepReference,
+			}, g)
+		}
+	}
 }

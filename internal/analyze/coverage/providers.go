@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
@@ -27,9 +28,11 @@ func (c *Comparison) checkHiddenProviders() {
 		}
 		return scopers[p.View].For(p)
 	}
+	dependencies := [2]*dependency.Index{dependency.New(c.Base.Mesh, nil), dependency.New(c.Head.Mesh, nil)}
 	for before, pod := range c.workloadProxies {
 		previous := before.Proxy()
 		c.checkUndefinedCallouts(previous, pod.Proxy(), scopeOf)
+		c.checkDroppedCallouts(previous, pod.Proxy(), dependencies)
 		uses := scope.UnknownProviders(pod.Proxy())
 		if len(uses) == 0 {
 			continue
@@ -67,14 +70,28 @@ func (c *Comparison) checkUndefinedCallouts(before, after *mesh.Proxy, scopeOf f
 	}
 }
 
-// wouldReceive reports whether a proxy would get the cluster of a callout, if a public service had its host.
+// checkDroppedCallouts reports a filter's cluster that a gateway starts to lose on incremental pushes, which no trace shows.
+func (c *Comparison) checkDroppedCallouts(before, after *mesh.Proxy, dependencies [2]*dependency.Index) {
+	for _, callout := range dependencies[reach.Head].DroppedCallouts(c.Head, after) {
+		broken := slices.Concat(c.Base.MissingCallouts(c.Base.PodOf(before)), dependencies[reach.Base].DroppedCallouts(c.Base, before))
+		wasBroken := slices.ContainsFunc(broken, func(old *dataplane.Callout) bool { return old.Cluster == callout.Cluster })
+		if !wasBroken && !callout.Dormant {
+			c.gaps.Block("callout-cluster-dropped", callout.Source,
+				effect.Problem("the gateway can lose the cluster of %s, which this EnvoyFilter calls.", callout.Host).
+					Explain("%s Without the cluster, %s.", effect.Wording(dependency.DroppedReference(after)), effect.Wording(callout.Consequence())).
+					Next(dependency.KeepReference))
+		}
+	}
+}
+
+// wouldReceive reports whether a proxy would keep the cluster of a callout, if a public service had its host.
 func wouldReceive(proxy *mesh.Proxy, s *scope.Scope, callout *dataplane.Callout) bool {
 	if proxy.Kind == mesh.RouterProxy && proxy.View.Flags.FilterGatewayClusterConfig {
 		listsHost := func(f *snapshot.EnvoyFilter) bool {
 			return strings.Contains(f.Annotations[dependency.ReferencedServices], callout.Host)
 		}
 		return callout.Source.Kind == "RequestAuthentication" ||
-			proxy.View.Behaviours.GatewayExtras && slices.ContainsFunc(dataplane.EnvoyFiltersOf(proxy), listsHost)
+			proxy.View.Behaviours.StableGatewayExtras && slices.ContainsFunc(dataplane.EnvoyFiltersOf(proxy), listsHost)
 	}
 	namespace := dependency.Record{Host: callout.Host}.Service().Namespace
 	return s.Sidecar == nil || dependency.Imports(s.Sidecar.Spec, proxy.Namespace, namespace, callout.Host)

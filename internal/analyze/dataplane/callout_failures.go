@@ -14,6 +14,7 @@ import (
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
+	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
@@ -77,6 +78,12 @@ func (n *Network) HasClusterFor(pod *Pod, c *Callout) bool {
 	}
 	has := func(via calls.Via) bool { return n.Analyzer.Cluster(n.Envoy(pod, via), c.Cluster).Digest != 0 }
 	return has(calls.Outbound) || !c.Source.IsZero() && has(calls.Inbound) // a patch can add a cluster in either context
+}
+
+// NeedsIstiodCluster reports whether the callout needs a cluster, and no EnvoyFilter adds that to the proxy.
+func (c *Callout) NeedsIstiodCluster(proxy *mesh.Proxy) bool {
+	_, isAdded := AddedBy(proxy, networking.EnvoyFilter_CLUSTER)[c.Cluster]
+	return c.direct.Host == "" && !isAdded
 }
 
 // Uses reports whether a proxy's configuration really has one of its Callouts. For example, a patch can match no listener.
