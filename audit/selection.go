@@ -106,7 +106,7 @@ func proxyOf(p *mesh.Proxy) result.Proxy {
 	return result.Proxy{
 		Namespace: p.Namespace, Name: p.Name, Kind: p.Kind.String(), Workload: p.Workload,
 		Revision: p.View.Revision, Version: p.Version.String(), Assumed: p.Pod.Assumed, Idle: p.Pod.Idle, Cluster: p.ClusterName(),
-		AssumedFor: unseen.For(p.Pod),
+		AssumedFor: unseen.For(p.Pod), AssumedGateway: p.Kind == mesh.RouterProxy && p.Pod.Placeholder(),
 	}
 }
 

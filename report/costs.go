@@ -24,7 +24,7 @@ func printHeadline(w *textui.Printer, a *result.Audit, o ScopeOptions) {
 		w.Headline(textui.Warning, textui.Incomplete, incompleteText+".")
 	}
 	if len(a.Proxies) > 0 {
-		w.Paragraph(costtext.Headline(a.Mesh.Totals))
+		w.Paragraph(costtext.Headline(a))
 		printFigures(w.Indent(), costtext.Figures(a))
 	}
 	printMemoryWarnings(w, a.Proxies...)

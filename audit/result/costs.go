@@ -32,6 +32,8 @@ type ResourceCost struct {
 	ShortWhy string `json:"-"`
 	// The number of resources in this entry whose services are all unused.
 	Unused int `json:"unused,omitempty"`
+	// The number of resources in this entry that are assumed, such as the Service of a gateway that the input lacks.
+	Assumed int `json:"assumed,omitempty"`
 	// LargestRow is the position in Costs.Largest of the entry that includes this resource, from 1. It is 0 if there is none.
 	LargestRow int `json:"-"`
 }

@@ -44,6 +44,8 @@ type Caller struct {
 	Workload string `json:"workload,omitempty"`
 
 	Ambient bool `json:"ambient,omitempty"` // true for a pod in ambient mode
+	// True for a gateway whose pods are not in the input. Its namespace and identity are then assumptions.
+	AssumedGateway bool `json:"assumedGateway,omitempty"`
 
 	// The cluster ID, if the mesh has several clusters.
 	Cluster string `json:"cluster,omitempty"`

@@ -65,6 +65,7 @@ func describeClient(client *reach.Client) result.Caller {
 	caller := describePod(client)
 	if pod := cmp.Or(client.Pods[reach.Head], client.Pods[reach.Base]); pod != nil {
 		caller.Cluster = pod.Proxy().ClusterName()
+		caller.AssumedGateway = caller.Kind == result.Router && pod.Placeholder()
 	}
 	return caller
 }

@@ -28,7 +28,7 @@ func ScopeHTML(w io.Writer, c *audit.Computation, input string, hasUnfitTraffic 
 	page := &htmlreport.Page{Command: "scope", Subject: meshText(&a.Mesh), Input: input}
 	page.Verdict.Text = "No proxies were found. Check the input files, the -n and -l filters, and --inject."
 	if len(a.Proxies) > 0 {
-		page.Verdict.Text, page.Stats = costtext.Headline(a.Mesh.Totals), scopeStats(a)
+		page.Verdict.Text, page.Stats = costtext.Headline(a), scopeStats(a)
 	} else if len(c.Audit.Proxies) > 0 {
 		page.Verdict.Text = "The input has no workloads, so every sidecar is assumed."
 	}

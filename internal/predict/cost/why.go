@@ -5,6 +5,8 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
@@ -15,6 +17,7 @@ type facts struct {
 	hosts, ports, endpoints  int
 	subsetCount, unusedCount int
 	headless, sniffed        bool
+	isPlaceholder            bool
 }
 
 func (f *facts) addProxies(kind string, n int) {
@@ -26,6 +29,9 @@ func (f *facts) addProxies(kind string, n int) {
 func (f *facts) addService(s *result.Service, m *mesh.Mesh) {
 	f.hosts++
 	f.proxies, f.endpoints, f.headless = max(f.proxies, s.Proxies), f.endpoints+s.Addresses, s.Headless && s.Ref.Kind == "Service"
+	if object := snapshot.Find(m.Snapshot.In(s.Ref.Cluster).Services, inventory.KeyOf(s.Ref)); object != nil {
+		f.isPlaceholder = s.Ref.Kind == "Service" && object.Placeholder()
+	}
 	for _, view := range m.Views {
 		if svc := view.Service(s.Host, s.Namespace); svc != nil {
 			f.ports = max(f.ports, len(svc.Ports))
@@ -55,6 +61,11 @@ func describe(withReceivers bool, accounts ...*account) result.ResourceCost {
 			headless: f.headless && a.headless, sniffed: f.sniffed && a.sniffed,
 		}
 		routes += a.count
+	}
+	for _, a := range accounts {
+		if a.isPlaceholder {
+			out.Assumed++
+		}
 	}
 	var parts []string
 	add := func(applies bool, text string) {

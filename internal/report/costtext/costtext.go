@@ -13,8 +13,9 @@ import (
 )
 
 // Headline states the total size and memory.
-func Headline(t result.Totals) string {
-	text := textui.Count(t.Connections, "proxy receives", "proxies receive") + " " + textui.Bytes(t.Bytes) + " of configuration"
+func Headline(a *result.Audit) string {
+	t := a.Mesh.Totals
+	text := receivers(a) + " " + textui.Bytes(t.Bytes) + " of configuration"
 	switch {
 	case t.MemoryBytes == 0:
 		return text + "."
@@ -24,6 +25,24 @@ func Headline(t result.Totals) string {
 		text += " and need"
 	}
 	return text + " at least " + textui.Memory(t.MemoryBytes) + " of memory."
+}
+
+// receivers counts the proxies, and how many of them are gateways that the input lacks.
+func receivers(a *result.Audit) string {
+	assumed := 0
+	for i := range a.Proxies {
+		if a.Proxies[i].AssumedGateway {
+			assumed++
+		}
+	}
+	switch all := a.Mesh.Totals.Connections; assumed {
+	case 0:
+		return textui.Count(all, "proxy receives", "proxies receive")
+	case all:
+		return textui.Count(all, "assumed gateway receives", "assumed gateways receive")
+	default:
+		return textui.Number(all) + " proxies, including " + textui.Count(assumed, "assumed gateway", "assumed gateways") + ", receive"
+	}
 }
 
 // Kinds counts the resources of a kind, as in "60 AuthorizationPolicies".
@@ -50,13 +69,19 @@ func Name(r *result.ResourceCost) string {
 	return kind + " " + r.Object.Namespace + "/" + result.InCluster(r.Object.Name, r.Object.Cluster)
 }
 
-// RankedName is like Name, for a row of a ranking. It marks the remainder, which follows the rows of its kind whatever its size.
+// RankedName is like Name, for a row of a ranking. It marks assumed resources, and the remainder,
+// which follows the rows of its kind whatever its size.
 func RankedName(list []result.ResourceCost, i int) string {
 	r := &list[i]
-	if !isRemainder(list, i) {
+	switch {
+	case isRemainder(list, i):
+		return strings.Replace(Kinds(r.Merged, r.Object.Kind), " ", " other ", 1)
+	case r.Assumed == 0:
 		return Name(r)
+	case r.Assumed < r.Merged:
+		return Name(r) + " (" + textui.Number(r.Assumed) + " assumed)"
 	}
-	return strings.Replace(Kinds(r.Merged, r.Object.Kind), " ", " other ", 1)
+	return Name(r) + " (assumed)"
 }
 
 // Share formats a percentage.
