@@ -1,6 +1,7 @@
 package plugin_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -8,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
@@ -20,6 +22,10 @@ func wholeMesh(random *rand.Rand) repository {
 		"pay-route.yaml":  publicRoute("shop/pay", "pay.example.com", "ledger.pay.svc.cluster.local"),
 		"wiki.yaml":       appWithService("shop/wiki") + appWithService("shop/search"),
 		"wiki-route.yaml": publicRoute("shop/wiki", "wiki.example.com", "wiki"),
+		"staging.yaml":    meshtest.Namespaces("staging") + appWithService("staging/wiki") + appWithService("staging/ledger"),
+		"pay-rules.yaml": meshtest.Object("DestinationRule", "pay/ledger", "host: ledger", "trafficPolicy: {loadBalancer: {simple: RANDOM}}") +
+			meshtest.Object("RequestAuthentication", "shop/tokens", "selector: {matchLabels: {app: cart}}",
+				"jwtRules: [{issuer: id, jwksUri: 'http://ledger.pay.svc.cluster.local/keys'}]"),
 	})
 	if random.IntN(2) == 0 {
 		r["allow.yaml"] = allowOnly("shop/web", domain+"/ns/edge/sa/ingress")
@@ -41,6 +47,26 @@ var hiddenParts = map[string]repository{
 	"control plane": {"istio.yaml": ""},
 	"values": chartWith("{}", "{{ if .Values.enabled }}\n"+appWithService("shop/wiki")+appWithService("shop/search")+"{{ end }}").
 		with(repository{"wiki.yaml": localRelease("shop/wiki", "{kind: ConfigMap, name: absent}")}),
+	"release": chartWith("{}", strings.ReplaceAll(appWithService("shop/wiki")+appWithService("shop/search"), "shop", "{{ .Release.Namespace }}")).
+		with(repository{"wiki.yaml": ""}),
+	"Namespace and a Service": {"pay.yaml": appWithService("pay/refunds")},
+}
+
+// checkPartialLint expects no error in part of a healthy mesh, and no advice to use the Services of staging.
+func checkPartialLint(t *testing.T, r repository, description string) {
+	t.Helper()
+	status, stdout, stderr := run(t, "lint", "-f", r.write(t, t.TempDir()), "-R", "-o", "json")
+	var report result.Lint
+	err := json.Unmarshal([]byte(stdout), &report)
+	if err != nil || status != passes {
+		t.Errorf("%s: lint exits with %d (%v)\n%s%s", description, status, err, stdout, stderr)
+	}
+	for _, f := range report.Findings {
+		namesStaging := func(fix result.Fix) bool { return strings.Contains(fix.YAML, "staging") }
+		if slices.ContainsFunc(f.Fix, namesStaging) || strings.Contains(f.Cause, ".staging") {
+			t.Errorf("%s: %s suggests another namespace: %s %v", description, f.Rule, f.Cause, f.Fix)
+		}
+	}
 }
 
 // visibleEdits returns harmless and harmful changes to the files that are never hidden.
@@ -72,9 +98,12 @@ func visibleEdits(t *testing.T, r repository) map[string]repository {
 	return edits
 }
 
-// Hiding part of a mesh can turn a verdict into no verdict, but never into the opposite verdict.
+// Hiding part of a mesh can turn a verdict into no verdict, but never into the opposite verdict, or into a lint error.
 func TestHiddenPartsNeverReverseAVerdict(t *testing.T) {
 	parts, verdicts := slices.Sorted(maps.Keys(hiddenParts)), map[int]int{}
+	for _, part := range parts {
+		checkPartialLint(t, wholeMesh(rand.New(rand.NewPCG(0, 41))).with(hiddenParts[part]), "without "+part)
+	}
 	for seed := range meshtest.Seeds(15, 120) {
 		random := rand.New(rand.NewPCG(seed, 41))
 		whole := wholeMesh(random)
@@ -84,6 +113,7 @@ func TestHiddenPartsNeverReverseAVerdict(t *testing.T) {
 		for _, i := range random.Perm(len(parts))[:1+random.IntN(2)] {
 			partial, hidden = partial.with(hiddenParts[parts[i]]), hidden+" "+parts[i]
 		}
+		checkPartialLint(t, partial, fmt.Sprintf("seed %d: without%s", seed, hidden))
 		check := func(r repository) (int, string) {
 			before, after := r.write(t, t.TempDir()), r.with(edits[edit]).write(t, t.TempDir())
 			status, stdout, stderr := run(t, "diff", before, after, "-R", "--fail-on", "lost")

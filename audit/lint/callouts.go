@@ -60,7 +60,10 @@ func (p *Pass) reportCallout(m *missingCallout, message string) {
 			f.Fix = p.Causes.Edits(c, cause.Site{Proxy: proxy, Cluster: envoy.ParseClusterName(m.Cluster), Host: m.Host})
 		}
 	}
-	p.Report(f, m.groups...)
+	reported := p.Report(f, m.groups...)
+	if m.Host != "" && !p.definesService(proxy.View, m.Host) {
+		reported.missing = missingHost(m.Host)
+	}
 }
 
 // omits reports whether a group needs a host that its Sidecar does not import.

@@ -85,6 +85,8 @@ func compareFindings(before, after *Pass, d *result.Diff, o *Options) {
 		return slices.ContainsFunc(before.judged, is) && slices.ContainsFunc(after.judged, is) && !namedOnOneSide(before, after, f) &&
 			!inManifestsOfOneSide(before, after, f)
 	}
+	before.otherRevision = after
+	after.otherRevision = before
 	was, _ := before.told()
 	is, accepted := after.told()
 	brought := without(is, plain(was))

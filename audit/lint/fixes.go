@@ -151,11 +151,16 @@ func (to destination) hosts(view *mesh.View, host string) (out []result.Fix) {
 	name, _, _ := strings.Cut(host, ".")
 	for _, svc := range view.Services {
 		first, _, _ := strings.Cut(svc.Host, ".")
-		if svc.Kubernetes && first == name || snapshot.Nearly(svc.Host, host) || letterMore(svc.Host, host) || letterMore(host, svc.Host) {
+		isNamesake := view.Whole && svc.Kubernetes && first == name // see mesh.View.Nearest
+		if isNamesake || isTypoOf(host, svc.Host) {
 			out = append(out, result.Fix{Object: to.object, Field: to.field, YAML: yamltext.Sprintf("host: %s", svc.Host)})
 		}
 	}
 	return out[:min(len(out), 3)]
+}
+
+func isTypoOf(host, defined string) bool {
+	return snapshot.Nearly(defined, host) || letterMore(defined, host) || letterMore(host, defined)
 }
 
 // letterMore reports a host that has a letter more than another one: where nobody has that it is

@@ -201,7 +201,7 @@ func (p *Pass) told() (findings, accepted []*finding) {
 			continue
 		}
 		f.Severity = cmp.Or(p.severities[f.Rule], f.Severity)
-		f.weighAssumedSidecars()
+		p.weighGuesses(f)
 		for g := range f.touched {
 			f.Proxies += g.Proxies
 		}

@@ -60,11 +60,14 @@ var subsetUndefined = &Rule{
 			case len(defined) == 0 && !p.holds(a.GetHost()):
 				p.NotJudged(a.at.object, "no DestinationRule in the input defines subset %s of %s", a.GetSubset(), a.GetHost())
 			default:
-				p.Report(result.Finding{
+				reported := p.Report(result.Finding{
 					Object: a.at.object, Field: a.at.field, Fix: a.at.subsets(a.view, a.GetHost(), a.GetSubset()),
 					Message: fmt.Sprintf("no DestinationRule defines subset %s of %s", a.GetSubset(), a.GetHost()),
 					Cause:   definedSubsets(defined),
 				})
+				if len(defined) == 0 && len(a.view.ServicesByHost(a.GetHost())) == 0 { // the rule might be stored with the Service
+					reported.missing = missingHost(a.GetHost())
+				}
 			}
 		}
 		p.mirrorsNowhere()

@@ -22,8 +22,9 @@ var referenceRefused = &Rule{
 			case !p.known(idle.Missing):
 				p.NotJudged(idle.Object, "%s (the missing resource may be defined outside the input)", idle.Text)
 			default:
-				p.Report(result.Finding{Object: idle.Object, Field: idle.Field, Message: idle.Text, Symptom: idle.Fails,
+				reported := p.Report(result.Finding{Object: idle.Object, Field: idle.Field, Message: idle.Text, Symptom: idle.Fails,
 					Fix: p.Causes.Edits(&result.Cause{Object: idle.Object, Field: idle.Field}, cause.Site{Proxy: p.Proxy(groups[0])})}, groups...)
+				reported.missing = missingObject(idle.Missing)
 			}
 		}
 	},

@@ -92,7 +92,7 @@ func (p *Pass) withoutPods(view *mesh.View, svc *mesh.Service, found selecting) 
 		p.NotJudged(svc.Ref, "no workload in the input has the labels %s", labels.FormatLabels(svc.Selector))
 	default:
 		f.Cause += fmt.Sprintf(" %s routes to this Service.", refText(by))
-		p.Report(f, touched...)
+		p.Report(f, touched...).missing = missingWorkload(svc.Namespace, svc.Selector)
 	}
 }
 

@@ -57,7 +57,7 @@ var callerUnknown = &Rule{
 						p.NotJudged(policy.Ref(), "the policy refers to client %s, but mesh-audit cannot confirm that this client exists: %s", u.value, u.why)
 						continue
 					}
-					p.Report(u.finding(policy, nobody), touched...)
+					p.Report(u.finding(policy, nobody), touched...).missing = u.missing
 				}
 			}
 		}
@@ -140,6 +140,8 @@ type unknownCaller struct {
 	except                    bool     // all others are meant
 	certain                   bool     // nobody will have it as things are
 	open                      bool     // somebody may, who is not in the input
+
+	missing *missingResource // the service account; nil if the source is wrong for another reason
 }
 
 func (u *unknownCaller) finding(policy *authorizationPolicy, nobody bool) result.Finding {
@@ -235,6 +237,7 @@ func (p *Pass) unknownPrincipal(view *mesh.View, value string) *unknownCaller {
 		return p.withoutProxies(view, namespace, account)
 	}
 	u, accounts, known := &unknownCaller{}, []string{}, true
+	u.missing = missingObject(result.Ref{Kind: "ServiceAccount", Namespace: namespace, Name: account})
 	named := func(namespace, account string) string { return domain + "/ns/" + namespace + "/sa/" + account }
 	for _, w := range p.workloads("") {
 		if snapshot.Nearly(w.namespace+"/"+w.account, namespace+"/"+account) {
@@ -250,7 +253,9 @@ func (p *Pass) unknownPrincipal(view *mesh.View, value string) *unknownCaller {
 	}
 	slices.Sort(accounts)
 	switch {
-	case p.inventory().Object(snapshot.Key{Kind: "ServiceAccount", Namespace: namespace, Name: account}).Presence == inventory.Unknown,
+	case u.meant == "" && p.mayBeAssumedGateway(namespace, account):
+		return &unknownCaller{open: true, why: "it might be a gateway whose pods are not in the input"}
+	case p.inventory().Object(u.missing.key).Presence == inventory.Unknown,
 		u.meant == "" && (!known || len(accounts) == 0 && !p.whole() || view.MissingClusters != nil || !view.Multicluster() && joined(view)):
 		return &unknownCaller{open: true, why: "no workload in the input uses this service account"}
 	case len(accounts) == 0:
@@ -277,6 +282,20 @@ func (p *Pass) unknownPrincipal(view *mesh.View, value string) *unknownCaller {
 	return u
 }
 
+// mayBeAssumedGateway reports whether a gateway whose namespace and service account are only assumed might have an identity.
+func (p *Pass) mayBeAssumedGateway(namespace, account string) bool {
+	for g := range p.gateways() {
+		if p.isAssumedGateway(g) && (g.Namespace == namespace || isNamedLikeGateway(namespace+"/"+account)) {
+			return true
+		}
+	}
+	return false
+}
+
+func isNamedLikeGateway(name string) bool {
+	return strings.Contains(name, "gateway") || strings.Contains(name, "ingress")
+}
+
 // runs reports a workload by its name, or that of its labels.
 func (p *Pass) runs(namespace, name string) bool {
 	return slices.ContainsFunc(p.workloads(namespace), func(w workload) bool {
@@ -285,7 +304,7 @@ func (p *Pass) runs(namespace, name string) bool {
 }
 
 // elsewhere is the only workload of another namespace that may be meant by a service account: one
-// that has it, or the gateway if it is named like one; empty: there is none, or there are several.
+// that has it in a whole cluster, or the gateway if it is named like one; empty: there is none, or there are several.
 func (p *Pass) elsewhere(account string) (string, string) {
 	var found []workload
 	add := func(namespace, account string) {
@@ -294,11 +313,11 @@ func (p *Pass) elsewhere(account string) (string, string) {
 		}
 	}
 	for _, w := range p.workloads("") {
-		if w.account == account && account != "default" {
+		if w.account == account && account != "default" && (p.whole() || isNamedLikeGateway(account)) {
 			add(w.namespace, account)
 		}
 	}
-	if len(found) == 0 && (strings.Contains(account, "gateway") || strings.Contains(account, "ingress")) {
+	if len(found) == 0 && isNamedLikeGateway(account) {
 		for _, proxy := range p.gateways() {
 			add(proxy.Namespace, orDefault(proxy.ServiceAccount))
 		}

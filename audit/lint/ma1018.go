@@ -1,13 +1,8 @@
 package lint
 
 import (
-	"slices"
-
-	networking "istio.io/api/networking/v1alpha3"
-
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
 var delegateLost = &Rule{
@@ -23,15 +18,20 @@ var delegateLost = &Rule{
 				continue
 			}
 			for _, d := range vs.Dropped {
-				if d.Missing != "" && !p.whole() && !p.writes(d.Missing) && p.alike(result.Ref{Kind: "Namespace", Name: d.Missing}) == nil {
+				var delegate result.Ref
+				if d.Missing != "" {
+					delegate = result.Ref{Kind: "VirtualService", Namespace: d.Missing, Name: d.MissingName}
+				}
+				if !p.known(delegate) {
 					p.NotJudged(vs.Ref(), "%s", d.Why)
 					continue
 				}
-				p.Report(result.Finding{
+				reported := p.Report(result.Finding{
 					Object: vs.Ref(), Field: d.Field, Symptom: "misrouted requests or 404 NR",
 					Message: "istiod drops a route that is delegated to another VirtualService",
 					Cause:   sentence(d.Why),
 				}, touched...)
+				reported.missing = missingObject(delegate)
 			}
 		}
 	},
@@ -50,9 +50,4 @@ func (p *Pass) serving(view *mesh.View, vs *mesh.VirtualService) (out []*result.
 		}
 	}
 	return out
-}
-
-// writes reports that the input has VirtualServices of a namespace.
-func (p *Pass) writes(namespace string) bool {
-	return slices.ContainsFunc(p.Mesh.Snapshot.VirtualServices, func(vs snapshot.Config[*networking.VirtualService]) bool { return vs.Namespace == namespace })
 }

@@ -70,7 +70,7 @@ func (p *Pass) authorizer(view *mesh.View, policy *authorizationPolicy) {
 			f.Cause += " " + sentence(c.Text)
 			f.Fix = p.Causes.Edits(&c, cause.Site{Proxy: p.Proxy(touched[0]), Host: host})
 		}
-		p.Report(f, touched...)
+		p.Report(f, touched...).missing = missingHost(host)
 		return
 	}
 	if provider.Effect == dataplane.CheckSkipped {

@@ -103,5 +103,5 @@ func (p *Pass) withoutKeys(view *mesh.View, policy *snapshot.Config[*security.Re
 		right.Host = meant
 		f.Fix = []result.Fix{{Object: f.Object, Field: field, YAML: yamltext.Sprintf("jwksUri: %s", right.String())}}
 	}
-	p.Report(f, touched...)
+	p.Report(f, touched...).missing = missingHost(host)
 }

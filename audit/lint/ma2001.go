@@ -39,7 +39,10 @@ var virtualServiceNotBound = &Rule{
 					if forClients && (strings.HasSuffix(why.Field, "exportTo") || !p.leadClients(view, vs.Spec.GetGateways())) {
 						f.Severity = result.SeverityError
 					}
-					p.Report(f)
+					reported := p.Report(f)
+					if forClients {
+						reported.decidedAt = p.serving(view, vs)
+					}
 				}
 			}
 		}
@@ -195,7 +198,8 @@ func (p *Pass) misnamed(view *mesh.View, vs *mesh.VirtualService) (found bool) {
 			all := slices.DeleteFunc(slices.Clone(right), func(name string) bool { return name == "" })
 			f.Fix = []result.Fix{{Object: vs.Ref(), Field: "spec", YAML: yamltext.Sprintf("gateways: %s", all)}}
 		}
-		p.Report(f)
+		namespace, short, _ := strings.Cut(name, "/")
+		p.Report(f).missing = missingObject(result.Ref{Kind: "Gateway", Namespace: namespace, Name: short})
 	}
 	return found
 }

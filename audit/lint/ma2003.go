@@ -54,6 +54,8 @@ func (p *Pass) routesForNobody(view *mesh.View, vs *mesh.VirtualService, index i
 			f.Cause += didYouMean(meant)
 			f.Fix = []result.Fix{{Object: vs.Ref(), Field: "spec", YAML: "hosts: " + list(vs.Spec.GetHosts(), host, meant)}}
 		}
+		p.Report(f).missing = missingHost(host)
+		return
 	case inFull(view, host) != "" && !slices.Contains(vs.Spec.GetHosts(), inFull(view, host)):
 		full := inFull(view, host)
 		f.Message = fmt.Sprintf("istiod does not treat host %s as a short name for %s", host, full)

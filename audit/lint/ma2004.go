@@ -38,7 +38,7 @@ var destinationRuleNotConsulted = &Rule{
 					f.Cause += didYouMean(meant)
 					f.Fix = []result.Fix{{Object: rule.Ref(), Field: "spec", YAML: yamltext.Sprintf("host: %s", meant)}}
 				}
-				p.Report(f)
+				p.Report(f).missing = missingHost(host)
 			}
 		}
 	},

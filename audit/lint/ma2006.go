@@ -28,6 +28,14 @@ var sidecarWithoutProxies = &Rule{
 				if selector == nil && s.Namespace == view.RootNamespace {
 					continue
 				}
+				if selector != nil && selectsOnlyGateways(view, s.Namespace, selector.GetLabels()) {
+					p.Report(result.Finding{
+						Object: s.Ref(), Field: "spec.workloadSelector", Message: "Sidecar applies to no proxies",
+						Cause: "The selector matches only gateway pods, and gateways ignore Sidecars. " +
+							"To limit the services that a gateway receives, use exportTo or PILOT_FILTER_GATEWAY_CLUSTER_CONFIG.",
+					})
+					continue
+				}
 				inRoot := selector != nil && s.Namespace == view.RootNamespace
 				here := slices.ContainsFunc(view.Proxies, func(proxy *mesh.Proxy) bool { return proxy.Kind == mesh.SidecarProxy && proxy.Namespace == s.Namespace })
 				if !here && !inRoot {
@@ -61,4 +69,18 @@ var sidecarWithoutProxies = &Rule{
 			}
 		}
 	},
+}
+
+// selectsOnlyGateways reports whether a selector matches gateways or waypoints in a namespace, and no sidecar.
+func selectsOnlyGateways(view *mesh.View, namespace string, selector map[string]string) (found bool) {
+	for _, proxy := range view.Proxies {
+		if proxy.Namespace != namespace || !proxy.Labels.Include(selector) {
+			continue
+		}
+		if proxy.Kind == mesh.SidecarProxy {
+			return false
+		}
+		found = true
+	}
+	return found
 }

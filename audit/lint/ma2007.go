@@ -72,7 +72,10 @@ func (e *egressLines) check(s *sidecarConfig, field, line string, hosts []string
 		listener, _, _ := strings.Cut(field, ".hosts")
 		fixes = []result.Fix{{Object: s.Ref(), Field: listener, YAML: "hosts: " + list(hosts, line, meant)}}
 	}
-	e.pass.Report(result.Finding{Object: s.Ref(), Field: field, Message: message, Cause: hint, Fix: fixes})
+	reported := e.pass.Report(result.Finding{Object: s.Ref(), Field: field, Message: message, Cause: hint, Fix: fixes})
+	if meant == "" && e.view.OfCluster(host) {
+		reported.missing = missingHost(host)
+	}
 }
 
 // matches reports a service or VirtualService that the line imports (SC-9, SC-11).
@@ -120,9 +123,15 @@ func (e *egressLines) meant(namespace, host string) (line string, surely bool) {
 			return s.Namespace + "/" + s.Host, true
 		case host == "*" && snapshot.Nearly(s.Namespace, namespace):
 			return s.Namespace + "/*", true
-		case name == first && first != "*" && line == "":
+		case name == first && first != "*" && line == "" && e.mayMean(s, namespace, host):
 			line = s.Namespace + "/" + s.Host
 		}
 	}
 	return line, false
+}
+
+// mayMean reports whether a line can stand for a service with the same first name. See mesh.View.Nearest for other namespaces.
+func (e *egressLines) mayMean(svc *mesh.Service, namespace, host string) bool {
+	namesNamespace := strings.Contains(host, ".") && strings.HasPrefix(svc.Host, host+".")
+	return e.view.Whole || svc.Namespace == namespace || namesNamespace
 }

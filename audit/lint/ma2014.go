@@ -46,7 +46,7 @@ var gatewayAPIWithoutEffect = &Rule{
 			if view := p.Mesh.Views[0]; len(view.Proxies) > 0 {
 				f.Fix = p.Causes.Edits(&result.Cause{Object: f.Object}, cause.Site{Proxy: view.Proxies[0]})
 			}
-			p.Report(f)
+			p.Report(f).missing = missingObject(idle.Missing)
 		}
 	},
 }

@@ -73,7 +73,7 @@ func (p *Pass) lostTo(view *mesh.View, of result.Ref, field string, providers []
 				if meant := view.Nearest(host); meant != "" {
 					f.Cause += didYouMean(meant)
 				}
-				p.Report(f)
+				p.Report(f).missing = missingHost(host)
 			}
 			continue
 		}

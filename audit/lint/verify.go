@@ -118,7 +118,7 @@ func outcomeOf(after *Pass, gone *finding, count int, rules []*Rule) outcome {
 	after.fixed = &gone.Object
 	own, at := Find(gone.Rule), placeOfFinding(gone)
 	if after.countAt(own)[at] >= count || slices.ContainsFunc(after.findings, func(f *finding) bool {
-		return placeOfFinding(f) == at && sameDescription(&f.Finding, &gone.Finding)
+		return placeOfFinding(f) == at && f.Message == gone.Message && f.Cause == gone.ruleCause()
 	}) {
 		return outcome{}
 	}

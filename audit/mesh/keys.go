@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
@@ -22,7 +23,20 @@ func (v *View) KeylessHost(uri string) (host, meant string, known bool) {
 		return "", "", false
 	}
 	meant = v.Nearest(host)
-	return host, meant, meant != "" || v.Whole // who checks tokens and who issues them are often apart
+	return host, meant, meant != "" || v.Whole || v.isInWrongNamespace(host) // who checks tokens and who issues them are often apart
+}
+
+// isInWrongNamespace reports whether the input declares a host's namespace with its Services, and has the name only in another one.
+func (v *View) isInWrongNamespace(host string) bool {
+	name, rest, _ := strings.Cut(host, ".")
+	namespace, _, _ := strings.Cut(rest, ".")
+	manifest := v.Namespaces[namespace]
+	if manifest == nil || manifest.Implied || manifest.Placeholder() || manifest.Annotations[snapshot.AssumedAnnotation] != "" {
+		return false
+	}
+	hasName := func(svc *Service) bool { return svc.Kubernetes && svc.Name == name }
+	isInNamespace := func(svc *Service) bool { return svc.Kubernetes && svc.Namespace == namespace }
+	return slices.ContainsFunc(v.Services, hasName) && slices.ContainsFunc(v.Services, isInNamespace)
 }
 
 // OfCluster reports a name that only the cluster's DNS has, or would have if its end were right.
@@ -31,8 +45,8 @@ func (v *View) OfCluster(host string) bool {
 	return isService && snapshot.Nearly(domain, v.Domain)
 }
 
-// Nearest is a host of which one that nobody has is a typing error, or else one of the same name
-// in another namespace; empty: there is none.
+// Nearest returns the host that an undefined host is a typo of, or "". In a whole cluster, it can also return a Service with
+// the same name in another namespace. In manifests, that Service can belong to another environment, such as staging.
 func (v *View) Nearest(host string) string {
 	name, _, _ := strings.Cut(host, ".")
 	elsewhere := ""
@@ -41,7 +55,7 @@ func (v *View) Nearest(host string) string {
 		switch {
 		case snapshot.Nearly(svc.Host, host):
 			return svc.Host
-		case svc.Kubernetes && first == name && elsewhere == "":
+		case v.Whole && svc.Kubernetes && first == name && elsewhere == "":
 			elsewhere = svc.Host
 		}
 	}

@@ -162,6 +162,8 @@ type DroppedRoute struct {
 	Field   string // "spec.http[0]"
 	Why     string // "delegate shop/cart does not exist"
 	Missing string // namespace of a delegate that does not exist; empty: there is one
+
+	MissingName string // name of that delegate
 }
 
 // String is the field with the reason.
@@ -194,7 +196,9 @@ func (vs *VirtualService) mergeDelegates(delegates map[podKey]*VirtualService, u
 			} else if why := unread[key]; why != "" {
 				drop(" is ignored by istiod: " + why)
 			} else {
-				drop(" does not exist").Missing = key.namespace
+				dropped := drop(" does not exist")
+				dropped.Missing = key.namespace
+				dropped.MissingName = key.name
 			}
 			continue
 		}

@@ -44,6 +44,7 @@ var rules = []func(*Comparison){
 	(*Comparison).checkExtensionHosts,
 	(*Comparison).checkHeadlessPorts,
 	(*Comparison).checkPodAddresses,
+	(*Comparison).checkUnknownKeyServers,
 	(*Comparison).checkUnverifiable,
 	(*Comparison).checkTLSSecrets,
 	(*Comparison).checkOperatorHosts,
