@@ -27,6 +27,8 @@ type inputs struct {
 	makers    *endpointMakers // once asked for
 	// selections are those that were asked for.
 	selections map[object][]selection
+
+	gatewayFilter gatewayFilter
 }
 
 // readInputs lists the manifests and control plane settings that differ. Other edits never decide whether a manifest is listed.
@@ -187,24 +189,27 @@ func (c *comparer) readControlPlanes() {
 			}
 		}
 		c.setting(result.InputVersion, deployment, prefix, versionChange(was, is))
-		c.setting(result.InputFlags, deployment, prefix, mapChanges(was.Flags, is.Flags, true))
+		flags := c.setting(result.InputFlags, deployment, prefix, mapChanges(was.Flags, is.Flags, true))
+		c.inputs.gatewayFilter.note(was, is, flags)
 		c.setting(result.InputMeshConfig, config, prefix, mapChanges(was.MeshConfig, is.MeshConfig, false))
 	}
 }
 
 func (c *comparer) has(o object) bool { return c.base.object(o) != nil || c.head.object(o) != nil }
 
-func (c *comparer) setting(kind result.InputKind, holder object, prefix string, changes []string) {
+// setting records changed settings, and returns the index of their input. It returns -1 if there are none.
+func (c *comparer) setting(kind result.InputKind, holder object, prefix string, changes []string) int {
 	if len(changes) == 0 {
-		return
+		return -1
 	}
 	said := prefix + strings.Join(changes, ", ")
 	if i, ok := c.inputs.byObject[holder]; ok {
 		in := &c.out.Inputs[i]
 		in.Text = strings.TrimPrefix(in.Text+"; "+said, "; ")
-		return
+		return i
 	}
 	c.addInput(result.Input{Kind: kind, Change: "changed", Text: said})
+	return len(c.out.Inputs) - 1
 }
 
 func versionChange(was, is *result.ControlPlane) []string {
