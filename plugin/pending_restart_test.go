@@ -221,3 +221,14 @@ func TestZtunnelNeedsAmbientRevision(t *testing.T) {
 		}
 	}
 }
+
+func TestNextStepStartsWithTheEditBesideAHarmlessSetting(t *testing.T) {
+	edit := writeMesh(t, []string{shopProxyConfig(`ISTIO_META_DNS_CAPTURE: "false"`)})
+	for setting, cluster := range map[string][]string{
+		"proxy version": replaced(withDatabases.cluster(), "proxyv2:1.31.0", "proxyv2:1.30.3"),
+		"concurrency":   replaced(withDatabases.cluster(), "defaultConfig: {", "defaultConfig: {concurrency: 3,"),
+	} {
+		expectVerdict(t, plugin.ExitYes, `Next: Correct or remove ProxyConfig shop/.*earlier\s+change\s+to\s+`+setting,
+			"--base", writeMesh(t, cluster), "-f", edit)
+	}
+}

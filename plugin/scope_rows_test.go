@@ -80,3 +80,31 @@ func TestScopeShortensGeneratedNames(t *testing.T) {
 		}
 	}
 }
+
+// A pod that captures DNS gets a listener for each ServiceEntry, instead of one for their port.
+func TestScopeRowShowsTheRangeOfListeners(t *testing.T) {
+	mesh := meshtest.Namespaces("shop")
+	for i := range 60 {
+		mesh += meshtest.Object("Service", fmt.Sprint("shop/web", i), "ports: [{name: http, port: 80}]")
+	}
+	for i := range 9 {
+		mesh += meshtest.Workload{Name: fmt.Sprint("shop/app", i)}.String()
+	}
+	for i := range 3 {
+		mesh += meshtest.Object("ServiceEntry", fmt.Sprint("shop/db", i),
+			fmt.Sprintf("hosts: [db%d.example], resolution: DNS, ports: [{number: 5432, name: tcp, protocol: TCP}]", i))
+	}
+	const capturesDNS = `proxy.istio.io/config: 'proxyMetadata: {ISTIO_META_DNS_CAPTURE: "true"}'`
+	for i := range 3 {
+		mesh += meshtest.Workload{Name: fmt.Sprint("shop/dns", i), Annotations: capturesDNS}.String()
+	}
+	file := saveText(t, "mesh.yaml", mesh)
+	_, out, errs := run(t, "scope", "-f", file)
+	if !regexp.MustCompile(`\n12 .* 4-6 `).MatchString(out) { // both have the two virtual listeners, and one for port 80
+		t.Errorf("want one row with 4-6 listeners:\n%s%s", out, errs)
+	}
+	_, out, errs = run(t, "scope", "-f", file, "-o", `jsonpath={range .proxies[*]}{.counts.lds}{end}`)
+	if out != "444444444666" {
+		t.Errorf("the proxies have these numbers of listeners: %s%s", out, errs)
+	}
+}

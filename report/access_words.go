@@ -144,7 +144,10 @@ func allowedText(a *result.AllowedRequests, most int) string {
 	if a.Token {
 		parts = append(parts, "with a JWT")
 	}
-	return strings.Join(append(parts, a.Conditions...), ", ")
+	if len(a.Conditions) > 0 {
+		parts = append(parts, listText(a.Conditions, most))
+	}
+	return strings.Join(parts, ", ")
 }
 
 func entryTLSText(e *result.AccessEntry) string {

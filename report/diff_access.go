@@ -33,14 +33,19 @@ func (v *diffView) showsAsAccess(c *result.CallChange) bool {
 	return v.accessOf[c] != nil && !c.SeenRequest
 }
 
-// openCalls returns the requests of a row that are not accepted.
-func (v *diffView) openCalls(a *result.AccessChange) (calls []*result.CallChange) {
+// callsOf returns the requests that a row summarizes.
+func (v *diffView) callsOf(a *result.AccessChange) (calls []*result.CallChange) {
 	for _, position := range a.Calls {
-		if position < len(v.Calls) && v.Calls[position].Accepted == nil {
+		if position < len(v.Calls) {
 			calls = append(calls, &v.Calls[position])
 		}
 	}
 	return calls
+}
+
+// openCalls returns the requests of a row that are not accepted.
+func (v *diffView) openCalls(a *result.AccessChange) []*result.CallChange {
+	return slices.DeleteFunc(v.callsOf(a), func(c *result.CallChange) bool { return c.Accepted != nil })
 }
 
 // accessSection lists the rows for the requests with one fate. Next to a restriction, it also lists who keeps access.
@@ -59,9 +64,11 @@ func (v *diffView) accessSection(title string, style textui.Style, fate result.C
 			t.calls = append(t.calls, v.openCalls(row)...)
 		}
 		if len(t.calls) > 0 {
+			slices.SortStableFunc(t.calls, v.compareImportance)
 			targets = append(targets, t)
 		}
 	}
+	slices.SortStableFunc(targets, func(x, y *targetChanges) int { return v.compareImportance(x.calls[0], y.calls[0]) })
 	s := &section{title: title, style: style}
 	byCause := groupBy(targets, func(t *targetChanges) string { return fmt.Sprint(distinct(mapped(t.calls, causeKey))) })
 	if len(byCause) > mergeAbove { // a set of policies is one change to its author
@@ -112,7 +119,7 @@ func (v *diffView) causesOfAll(calls []*result.CallChange) string {
 	if len(ids) == 0 {
 		return "unknown"
 	}
-	inputs := mapped(ids, func(id string) *result.Input { return v.inputs[id] })
+	inputs := v.inputsByID(ids)
 	kinds := groupBy(inputs, func(in *result.Input) string { return in.Ref().Kind + " " + in.Change })
 	if len(inputs) > mergeAbove && len(kinds) == 1 && inputs[0].Kind == result.InputObject {
 		names := mapped(inputs, func(in *result.Input) string { return strings.TrimPrefix(refText(in.Ref()), in.Ref().Kind+" ") })
@@ -169,15 +176,36 @@ var accessMarkers = map[result.AccessChangeKind]string{
 	result.AccessLost: "-", result.AccessNarrowed: "~", result.AccessKept: "=", result.AccessGained: "+",
 }
 
-// accessSummary replaces a description of narrowed access with an example, if it is too long to show what was lost.
+// accessSummary describes a row. If the complete access would hide the change, it describes only the affected requests,
+// or gives an example of them.
 func (v *diffView) accessSummary(a *result.AccessChange, most int) string {
 	const maxLength = 240
 	text := accessChangeText(a, most)
-	denied := slices.IndexFunc(a.Calls, func(i int) bool { return i < len(v.Calls) && v.Calls[i].Fate == result.CallFails })
-	if most == unlimited || a.Change != result.AccessNarrowed || len(text) <= maxLength || denied < 0 {
+	if most == unlimited {
 		return text
 	}
-	return "requests such as " + requestText(&v.Calls[a.Calls[denied]].Call) + " are now denied"
+	calls := v.callsOf(a)
+	dependsOnAddress := slices.ContainsFunc(calls, func(c *result.CallChange) bool { return c.Call.Client != "" })
+	if affected := affectedText(a, most); affected != "" && len(affected) < len(text) && (dependsOnAddress || len(text) > maxLength) {
+		text = affected
+	}
+	if a.Change != result.AccessNarrowed || len(text) <= maxLength || len(calls) == 0 {
+		return text
+	}
+	return "requests such as " + requestText(&calls[0].Call) + " are now denied"
+}
+
+// affectedText is empty if a row does not list the affected requests, or if their outcome is uncertain.
+func affectedText(a *result.AccessChange, most int) string {
+	if len(a.Affected) == 0 || a.After.Access == result.AccessUnknown {
+		return ""
+	}
+	affected := &result.Permission{Access: result.AccessSome, Allowed: a.Affected}
+	if a.Change == result.AccessNarrowed {
+		return "now denied: " + permissionText(affected, most)
+	}
+	affected.Perhaps = a.After.Perhaps
+	return "now allowed: " + permissionText(affected, most)
 }
 
 // accessChangeText describes the access of a row's clients after the change.

@@ -148,11 +148,12 @@ func (v *diffView) audienceOf(groups []string) *result.Audience {
 	return a
 }
 
-// who names the proxies of an audience: their number and workloads.
-func (v *diffView) who(a *result.Audience, most int) string {
+// who counts the proxies that some inputs change, and names their workloads. Those whose requests fail come first, then gateways.
+func (v *diffView) who(a *result.Audience, inputs []*result.Input, most int) string {
 	type workload struct {
-		name    string
-		proxies int
+		name      string
+		proxies   int
+		isGateway bool
 	}
 	var list []workload
 	var assumed []string
@@ -171,9 +172,12 @@ func (v *diffView) who(a *result.Audience, most int) string {
 			list[i].proxies += g.RunningProxies()
 			continue
 		}
-		list = append(list, workload{name, g.RunningProxies()})
+		list = append(list, workload{name, g.RunningProxies(), g.Kind == result.Router})
 	}
 	slices.SortStableFunc(list, func(x, y workload) int { return cmp.Compare(y.proxies, x.proxies) })
+	list = matchingFirst(list, func(w workload) bool { return w.isGateway })
+	order := v.failureOrder(inputs)
+	slices.SortStableFunc(list, func(x, y workload) int { return order(x.name) - order(y.name) })
 	var names []string
 	for _, w := range list[:min(most, len(list))] {
 		names = append(names, w.name)

@@ -57,7 +57,7 @@ func declarationText(c *result.CallChange) string {
 func (v *diffView) unreachableFix() string {
 	var steps []string
 	stepForAnyClient := func(c *result.CallChange) string { return unreachableStep(c, "") }
-	for _, calls := range groupBy(slices.Concat(v.byHost(isUnreachable)...), stepForAnyClient) {
+	for _, calls := range groupBy(v.worstFirst(isUnreachable), stepForAnyClient) {
 		clients := distinct(mapped(calls, func(c *result.CallChange) string { return v.clientNote(c).Text }))
 		steps = append(steps, unreachableStep(calls[0], listText(clients, namedClients)))
 	}

@@ -16,13 +16,7 @@ func hasFate(fate result.CallFate) func(*result.CallChange) bool {
 
 // byHost groups the matching changes that are not accepted.
 func (v *diffView) byHost(matches func(*result.CallChange) bool) [][]*result.CallChange {
-	var calls []*result.CallChange
-	for i := range v.Calls {
-		if c := &v.Calls[i]; c.Accepted == nil && matches(c) {
-			calls = append(calls, c)
-		}
-	}
-	return groupBy(calls, hostOfCall)
+	return groupBy(v.worstFirst(matches), hostOfCall)
 }
 
 func (v *diffView) hostsOf(matches func(*result.CallChange) bool) int { return len(v.byHost(matches)) }

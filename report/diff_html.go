@@ -48,7 +48,7 @@ func (v *diffView) changedLinks() (links []htmlreport.Link) {
 		}
 	}
 	changes := map[result.CallFate]result.AccessChangeKind{result.CallFails: result.AccessLost, result.CallWorks: result.AccessGained}
-	for _, c := range slices.Concat(v.byHost(func(c *result.CallChange) bool { return changes[c.Fate] != "" && v.accessOf[c] == nil })...) {
+	for _, c := range v.worstFirst(func(c *result.CallChange) bool { return changes[c.Fate] != "" && v.accessOf[c] == nil }) {
 		target, kind := targetOf(c), result.ClientWorkload
 		if target.Port = c.Call.Port; c.From.Kind == result.Router {
 			kind = result.ClientExternal

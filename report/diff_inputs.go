@@ -109,3 +109,21 @@ func (v *diffView) cited(in *result.Input) *result.Input {
 	}
 	return in
 }
+
+func (v *diffView) inputsByID(ids []string) []*result.Input {
+	return mapped(ids, func(id string) *result.Input { return v.inputs[id] })
+}
+
+// causeNames names the first of some inputs, without their locations and fields.
+func causeNames(inputs []*result.Input, most int) string {
+	return listText(distinct(mapped(inputs, func(in *result.Input) string {
+		name := refName(cmp.Or(in.Parameters, in.Ref()))
+		switch {
+		case in.Kind != result.InputObject:
+			return valueText(in.Text)
+		case in.Text != "": // it holds control plane settings
+			return name + " (" + valueText(in.Text) + ")"
+		}
+		return name
+	})), most)
+}

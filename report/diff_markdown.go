@@ -202,7 +202,8 @@ func (m *markdown) list(entries []string) {
 
 func (m *markdown) block(b *block) string {
 	var s strings.Builder
-	fmt.Fprintf(&s, "- %s on %s. Cause: %s\n", changeKinds[b.kind].heading, plain(m.view.who(b.audience, diffWorkloads)), plain(b.why()))
+	proxies := m.view.who(b.audience, b.inputs, diffWorkloads)
+	fmt.Fprintf(&s, "- %s on %s. Cause: %s\n", changeKinds[b.kind].heading, plain(proxies), plain(b.why()))
 	if b.exceeds(diffLines) {
 		fmt.Fprintf(&s, "  - %s\n", plain(b.summary()))
 		return s.String()

@@ -12,6 +12,7 @@ import (
 const namedSettings = 6
 
 // restartFix is editFix, except that it names the settings of an earlier change that an edit activates by starting pods.
+// The edit comes first, unless such a setting is the likelier cause.
 func (v *diffView) restartFix(calls []*result.CallChange) string {
 	pending := map[string][]string{} // by workload
 	for i := range v.Gaps {
@@ -37,9 +38,13 @@ func (v *diffView) restartFix(calls []*result.CallChange) string {
 	if len(settings) == 0 {
 		return v.editFix(calls)
 	}
-	subject := "the earlier change to " + listText(distinct(settings), namedSettings) + ", which takes effect in every new pod."
+	settings = matchingFirst(distinct(settings), effect.DecidesRequests)
+	subject := "the earlier change to " + listText(settings, namedSettings) + ", which takes effect in every new pod."
 	if len(others) == 0 {
 		return "Correct " + subject
+	}
+	if worstIsExplained := others[0] != calls[0]; !worstIsExplained && !effect.DecidesRequests(settings[0]) {
+		return v.editFix(others) + " If that is not the cause, check " + subject
 	}
 	verb, rest, _ := strings.Cut(v.editFix(others), " ")
 	return "Check " + subject + " If that is not the cause, " + strings.ToLower(verb) + " " + rest

@@ -84,7 +84,7 @@ func (v *diffView) remedies() (steps []string) {
 	if others := v.forgotten(); len(others) > 0 {
 		steps = append(steps, "update "+listText(others, namedClients))
 	}
-	for _, c := range slices.Concat(v.byHost(hasFate(result.CallFails))...) {
+	for _, c := range v.worstFirst(hasFate(result.CallFails)) {
 		if step := waypointRemedy(c); step != "" {
 			steps = append(steps, step)
 			continue

@@ -17,6 +17,10 @@ type diffView struct {
 	clients   map[string]result.ClientGroup
 	accessOf  map[*result.CallChange][]*result.AccessChange
 
+	ranked              []*result.CallChange // see worstFirst; built on first use
+	failing             *failingClients      // built on first use
+	failsOnlyOnDeclared bool                 // --fail-on unreachable matches, and lost does not
+
 	layout     diffLayout
 	stated     *nextStep // see condense; nil if the report gives every detail in full
 	citesEdits bool      // a cause has the edited line instead of the resource's first line
@@ -28,6 +32,7 @@ func viewOf(d *result.Diff) *diffView {
 		decides: map[string]bool{}, told: map[string]bool{},
 	}
 	v.reasons = reason.Recorded(d)
+	v.failsOnlyOnDeclared = v.matchesCondition(unreachableCondition) && !v.matchesCondition("lost")
 	v.clients = d.ClientsByGroup()
 	v.indexAccess()
 	for _, list := range [][]result.OneSided{d.Gone, d.New} {

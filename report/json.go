@@ -36,7 +36,7 @@ func list[T any](name string, all []T, element func(*T) *T) member {
 func (o DataOptions) members(a *result.Audit) []member {
 	out := []member{
 		{name: "apiVersion", value: a.APIVersion}, {name: "kind", value: a.Kind}, {name: "mesh", value: a.Mesh},
-		list("proxies", a.Proxies, keep), list("groups", a.Groups, o.trimGroup), list("scopes", a.Scopes, o.trimScope),
+		list("proxies", a.Proxies, withGroupFigures(a)), list("groups", a.Groups, o.trimGroup), list("scopes", a.Scopes, o.trimScope),
 	}
 	if len(a.Services) > 0 {
 		out = append(out, list("services", a.Services, keep))
@@ -70,6 +70,22 @@ func (o DataOptions) members(a *result.Audit) []member {
 		out = append(out, member{name: "context", value: a.Context})
 	}
 	return out
+}
+
+// withGroupFigures returns a function that copies a proxy, and adds the bytes and counts of its group.
+func withGroupFigures(a *result.Audit) func(*result.Proxy) *result.Proxy {
+	groups := make(map[string]*result.Group, len(a.Groups))
+	for i := range a.Groups {
+		groups[a.Groups[i].ID] = &a.Groups[i]
+	}
+	return func(p *result.Proxy) *result.Proxy {
+		out := *p
+		if g := groups[p.Group]; g != nil {
+			out.Bytes = &g.Bytes
+			out.Counts = &g.Counts
+		}
+		return &out
+	}
 }
 
 // JSON writes the audit as one indented JSON document. It holds one element of

@@ -102,6 +102,10 @@ func TestStreamedIsThatOfTheWhole(t *testing.T) {
 func trim(a *result.Audit, o DataOptions) *result.Audit {
 	out := *a
 	out.Reasons, out.Objects = o.reasons(a), o.objects(a)
+	out.Proxies = slices.Clone(a.Proxies)
+	for i := range out.Proxies {
+		out.Proxies[i] = *withGroupFigures(a)(&out.Proxies[i])
+	}
 	out.Groups = slices.Clone(a.Groups)
 	for i := range out.Groups {
 		out.Groups[i] = *o.trimGroup(&out.Groups[i])

@@ -33,7 +33,9 @@ func mightBeUnused(c *result.CallChange) bool {
 
 // knownClientNotes give the evidence that workloads send some failing requests, or state that there is none.
 func knownClientNotes(calls []*result.CallChange, most int) []textui.Note {
-	texts := distinct(mapped(knownClientsOf(calls), knownClientText))
+	example := calls[0].From.Namespace + "/" + calls[0].From.Workload
+	clients := matchingFirst(knownClientsOf(calls), func(k result.KnownClient) bool { return k.Client == example })
+	texts := distinct(mapped(clients, knownClientText))
 	switch {
 	case isUnreachable(calls[0]): // its cause is the evidence
 		return nil
@@ -57,7 +59,7 @@ func (v *diffView) forgotten() []string {
 			return refName(in.Ref()) == refName(object) || in.Ref().Kind == object.Kind && strings.HasSuffix(object.Kind, "Policy")
 		})
 	}
-	for _, c := range slices.Concat(v.byHost(hasFate(result.CallFails))...) {
+	for _, c := range v.worstFirst(hasFate(result.CallFails)) {
 		reachesPod := c.After.Reason == "UndeclaredPort" // so its route is correct
 		deniesByDefault[refName(causeWith(c, result.CauseNoRules).Object)] = true
 		blocker := blockerOf(c)

@@ -176,8 +176,14 @@ func TestRoundTrip(t *testing.T) {
 	if err := json.Unmarshal(out.Bytes(), back); err != nil {
 		t.Fatal(err)
 	}
+	want := sample()
+	for i := range want.Proxies {
+		group := want.GroupByID(want.Proxies[i].Group)
+		want.Proxies[i].Bytes = &group.Bytes
+		want.Proxies[i].Counts = &group.Counts
+	}
 	// Invalid UTF-8 aside, nothing is lost.
-	if diff := cmp.Diff(sample(), back); diff != "" {
+	if diff := cmp.Diff(want, back); diff != "" {
 		t.Errorf("-before +after:\n%s", diff)
 	}
 }

@@ -63,16 +63,12 @@ func (f *Finder) Denied(p *mesh.Proxy, b *calls.Branch) (out []result.Cause, dec
 			return f.unusableProvider(p, policy), nil
 		}
 		named[policy.Ref()], decisive = true, append(decisive, r.Attributes...)
-		c := result.Cause{Object: policy.Ref(), Field: fmt.Sprintf("spec.rules[%d]", index), Text: "this ALLOW rule does not match"}
-		conditions := describeConditions(policy.Spec.GetRules()[index], r.Attributes)
+		c := ruleCause(policy.Ref(), index, func(maxValues int) string {
+			return ruleText(policy.Spec.GetAction(), describeConditions(policy.Spec.GetRules()[index], r.Attributes, maxValues), b)
+		})
 		if policy.Spec.GetAction() == security.AuthorizationPolicy_DENY {
-			c.Text = "this DENY rule matches" + cmp.Or(conditions, " all traffic")
-			if b.Outcome.Status == 0 {
-				c.Text += ". HTTP conditions are ignored on TCP ports"
-			}
 			return []result.Cause{c}, decisive
 		}
-		c.Text += conditions
 		out = append(out, c)
 	}
 	var svc *mesh.Service // a waypoint names its filter chains like clusters
@@ -94,6 +90,27 @@ func (f *Finder) Denied(p *mesh.Proxy, b *calls.Branch) (out []result.Cause, dec
 		out = append(out, c)
 	}
 	return out, decisive
+}
+
+// ruleCause blames a rule of a policy. The description counts the rule's values if there are more than maxValues.
+func ruleCause(policy result.Ref, index int, describe func(maxValues int) string) result.Cause {
+	const summarizedValues = 8
+	c := result.Cause{Object: policy, Field: fmt.Sprintf("spec.rules[%d]", index), Text: describe(math.MaxInt)}
+	if summary := describe(summarizedValues); summary != c.Text {
+		c.Summary = summary
+	}
+	return c
+}
+
+func ruleText(action security.AuthorizationPolicy_Action, conditions string, b *calls.Branch) string {
+	if action != security.AuthorizationPolicy_DENY {
+		return "this ALLOW rule does not match" + conditions
+	}
+	text := "this DENY rule matches" + cmp.Or(conditions, " all traffic")
+	if b.Outcome.Status == 0 {
+		text += ". HTTP conditions are ignored on TCP ports"
+	}
+	return text
 }
 
 func (f *Finder) unusableProvider(p *mesh.Proxy, policy *snapshot.Config[*security.AuthorizationPolicy]) (out []result.Cause) {
@@ -118,7 +135,8 @@ func (f *Finder) unusableProvider(p *mesh.Proxy, policy *snapshot.Config[*securi
 var noIssuer = calls.RequestAttribute{Key: "request.auth.claims[iss]"}
 
 // describeConditions compares each attribute's actual value with the rule's conditions on it.
-func describeConditions(rule *security.Rule, attributes []calls.RequestAttribute) string {
+// It only counts the values of those conditions if there are more than maxValues.
+func describeConditions(rule *security.Rule, attributes []calls.RequestAttribute, maxValues int) string {
 	var parts []string
 	for _, a := range attributes {
 		text := a.Key + " is absent"
@@ -130,7 +148,9 @@ func describeConditions(rule *security.Rule, attributes []calls.RequestAttribute
 		} else if a.Value != "" {
 			text = fmt.Sprintf("%s is %q", a.Key, Redact(a.Key, strings.TrimPrefix(a.Value, "spiffe://")))
 		}
-		if conditions := conditionsOn(rule, a.Key); len(conditions) > 0 {
+		if conditions, values := conditionsOn(rule, a.Key); values > maxValues {
+			text += fmt.Sprintf(" (rule lists %d values)", values)
+		} else if values > 0 {
 			text += " (rule has " + strings.Join(conditions, ", ") + ")"
 		}
 		parts = append(parts, text)
@@ -150,12 +170,18 @@ var conditionAliases = map[string][]string{
 	"request.auth.claims[azp]": {"request.auth.presenter"},
 }
 
-// conditionsOn returns the fields of a rule that test a request attribute, as they are written.
-func conditionsOn(rule *security.Rule, key string) (out []string) {
+func testsAttribute(rule *security.Rule, key string) bool {
+	_, values := conditionsOn(rule, key)
+	return values > 0
+}
+
+// conditionsOn returns the fields of a rule that test a request attribute, as they are written, and the number of their values.
+func conditionsOn(rule *security.Rule, key string) (out []string, count int) {
 	add := func(tested, field string, values, notValues []string) {
 		if !strings.EqualFold(tested, key) && !slices.Contains(conditionAliases[key], tested) {
 			return
 		}
+		count += len(values) + len(notValues)
 		if len(values) > 0 {
 			out = append(out, field+": "+Redact(key, "["+strings.Join(values, ", ")+"]"))
 		}
@@ -182,7 +208,7 @@ func conditionsOn(rule *security.Rule, key string) (out []string) {
 	for _, when := range rule.GetWhen() {
 		add(when.GetKey(), "values", when.GetValues(), when.GetNotValues())
 	}
-	return out
+	return out, count
 }
 
 var credentialName = regexp.MustCompile(`(?i)authorization|cookie|token|secret|password|(api|access|subscription)[-_]?key|jwt-assertion`)

@@ -61,18 +61,17 @@ func (f *Finder) ztunnelRule(policy *wds.Authorization, group int, c wds.Connect
 		{Key: "source.ip", Value: c.Source.String()},
 		{Key: "destination.ip", Value: c.Destination.Addr().String()},
 		{Key: "destination.port", Value: strconv.Itoa(int(c.Destination.Port()))},
-	}, func(a calls.RequestAttribute) bool { return len(conditionsOn(rule, a.Key)) == 0 })
-	return result.Cause{
-		Object: policy.Source.Ref(), Field: fmt.Sprintf("spec.rules[%d]", index),
-		Text: verdict + cmp.Or(describeConditions(rule, tested), " the connection"),
-	}
+	}, func(a calls.RequestAttribute) bool { return !testsAttribute(rule, a.Key) })
+	return ruleCause(policy.Source.Ref(), index, func(maxValues int) string {
+		return verdict + cmp.Or(describeConditions(rule, tested, maxValues), " the connection")
+	})
 }
 
 // TestsSourceAddress reports whether a rule has ipBlocks, notIpBlocks or a condition on source.ip.
-func TestsSourceAddress(rule *security.Rule) bool { return len(conditionsOn(rule, "source.ip")) > 0 }
+func TestsSourceAddress(rule *security.Rule) bool { return testsAttribute(rule, "source.ip") }
 
 // TestsRemoteAddress reports whether a rule has remoteIpBlocks, notRemoteIpBlocks or a condition on remote.ip.
-func TestsRemoteAddress(rule *security.Rule) bool { return len(conditionsOn(rule, "remote.ip")) > 0 }
+func TestsRemoteAddress(rule *security.Rule) bool { return testsAttribute(rule, "remote.ip") }
 
 // UnenforceableRules describes what ztunnel does with each rule of a policy that has HTTP fields.
 func UnenforceableRules(policy *wds.Authorization) (out []result.Cause) {

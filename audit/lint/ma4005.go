@@ -1,7 +1,9 @@
 package lint
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
@@ -13,6 +15,8 @@ var overBudget = &Rule{
 		if p.budget == 0 {
 			return
 		}
+		var findings []result.Finding
+		groups := map[result.Ref][]*result.Group{}
 		for i := range p.Audit.Groups {
 			g := &p.Audit.Groups[i]
 			if g.Bytes.Total <= p.budget {
@@ -25,9 +29,25 @@ var overBudget = &Rule{
 					f.Object = ns.Ref()
 				}
 			}
-			f.Message = fmt.Sprintf("proxy configuration exceeds the budget of %d bytes", p.budget)
+			if groups[f.Object] == nil {
+				findings = append(findings, f)
+			}
+			groups[f.Object] = append(groups[f.Object], g)
+		}
+		for _, f := range findings {
+			f.Message = fmt.Sprintf("proxy configuration of %s exceeds the budget of %d bytes", sizeOfLargest(groups[f.Object]), p.budget)
 			f.Cause = suggestHint
-			p.Report(f, g)
+			p.Report(f, groups[f.Object]...)
 		}
 	},
+}
+
+// sizeOfLargest gives one size for all groups, so that a Sidecar or namespace has one finding.
+func sizeOfLargest(groups []*result.Group) string {
+	bySize := func(x, y *result.Group) int { return cmp.Compare(x.Bytes.Total, y.Bytes.Total) }
+	largest := slices.MaxFunc(groups, bySize).Bytes.Total
+	if slices.MinFunc(groups, bySize).Bytes.Total < largest {
+		return fmt.Sprintf("up to %d bytes", largest)
+	}
+	return fmt.Sprintf("%d bytes", largest)
 }

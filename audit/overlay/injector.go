@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/proxyconfig"
 	"github.com/mesh-audit/mesh-audit/internal/model/revisions"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
 // injector predicts the proxies that the replacements of one cluster's pods get.
@@ -75,7 +76,7 @@ func (x *injector) isOutdated(pod *snapshot.Pod) bool {
 
 // The differences between two proxies that are not in their environments.
 const (
-	injectionSetting = "sidecar injection"
+	injectionSetting = effect.InjectionSetting
 	versionSetting   = "proxy version"
 	nativeSetting    = "ENABLE_NATIVE_SIDECARS"
 )

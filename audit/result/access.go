@@ -132,6 +132,8 @@ type AccessChange struct {
 	ClientGroup string           `json:"clientGroup"` // ID of the entry in "clientGroups"
 	Before      Permission       `json:"before"`
 	After       Permission       `json:"after"`
+	// For narrowed access, the requests that are now denied. For gained access, those that are now allowed.
+	Affected []AllowedRequests `json:"affected,omitempty"`
 	// Indexes of the entries in "calls" that this change summarizes.
 	Calls []int `json:"calls"`
 	// True if narrowed access leaves no allowed request to one of the services behind the host.

@@ -105,6 +105,8 @@ type CallChange struct {
 	Declaration *Declaration `json:"declaration,omitempty"`
 	// For a failure inside the mesh, the affected clients that are known to need the host.
 	KnownClients []KnownClient `json:"knownClients,omitempty"`
+	// If an edited Sidecar is a cause, the egress hosts that the Sidecars of the known clients lack for this request.
+	MissingImports []Fix `json:"missingImports,omitempty"`
 	// For a potential failure, the proxies or files that would have recorded the request, if a client had sent it.
 	Witnesses []string `json:"witnesses,omitempty"`
 	// Set if the traffic data cannot show whether the clients send the request.
@@ -136,4 +138,6 @@ type KnownClient struct {
 	// The evidence, as a phrase that follows the client's name, such as "names cart.shop in its env".
 	Evidence string `json:"evidence"`
 	Object   Ref    `json:"object,omitzero"` // the resource that contains the evidence; not set for observed traffic
+	// True if the evidence is only that the client's proxy sends its traces or access logs to the host.
+	Telemetry bool `json:"telemetry,omitempty"`
 }

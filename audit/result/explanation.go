@@ -177,6 +177,8 @@ type Cause struct {
 	Text   string `json:"text"`
 	// The Gateway that rejects the route or, in a diff, the ReferenceGrant that it lacks. A missing ReferenceGrant has no name.
 	Requires Ref `json:"requires,omitzero"`
+	// Summary is Text without its long lists. It is empty if there are none, and is not stored in any file.
+	Summary string `json:"-"`
 }
 
 // Values of Cause.Word that decide the advice in a report.

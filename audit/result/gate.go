@@ -41,6 +41,8 @@ type Warning struct {
 	Text   string `json:"text"`
 	// True if the warning is about input that could not be read, and that the change does not edit.
 	Unchanged bool `json:"unchanged,omitempty"`
+	// True if the warning is about assumed workloads, and "calls" has the same hosts and cause for real workloads.
+	Redundant bool `json:"redundant,omitempty"`
 	// Message has the parts of Text. It is not stored in any file, and most warnings omit it.
 	Message GapMessage `json:"-"`
 }

@@ -116,7 +116,19 @@ mesh:
     connections: 4
     endpointRows: 20
 proxies:
-- group: g2
+- bytes:
+    cds: 1000
+    eds: 450
+    lds: 20750
+    rds: 800
+    total: 23000
+  counts:
+    cds: 2
+    eds: 1
+    endpointRows: 3
+    lds: 3
+    rds: 1
+  group: g2
   kind: router
   name: gw-0
   namespace: edge
@@ -124,6 +136,18 @@ proxies:
   version: 1.31.0
   workload: deployment/gw
 - assumed: true
+  bytes:
+    cds: 1000
+    eds: 450
+    lds: 20750
+    rds: 800
+    total: 23000
+  counts:
+    cds: 2
+    eds: 1
+    endpointRows: 3
+    lds: 3
+    rds: 1
   group: g1
   kind: sidecar
   name: cart-0
@@ -132,6 +156,18 @@ proxies:
   version: 1.31.0
   workload: "deployment/evil\e[31m\n<script>|‮\t"
 - assumed: true
+  bytes:
+    cds: 1000
+    eds: 450
+    lds: 20750
+    rds: 800
+    total: 23000
+  counts:
+    cds: 2
+    eds: 1
+    endpointRows: 3
+    lds: 3
+    rds: 1
   group: g1
   kind: sidecar
   name: cart-1
@@ -140,6 +176,18 @@ proxies:
   version: 1.31.0
   workload: "deployment/evil\e[31m\n<script>|‮\t"
 - assumed: true
+  bytes:
+    cds: 1000
+    eds: 450
+    lds: 20750
+    rds: 800
+    total: 23000
+  counts:
+    cds: 2
+    eds: 1
+    endpointRows: 3
+    lds: 3
+    rds: 1
   group: g3
   kind: sidecar
   name: db-0

@@ -173,6 +173,13 @@ func (c *changes) merge(g *reach.Group, row result.AccessChange, fate result.Cal
 	key := changeKey{g.Destination, row.Change, row.ClientKind, fate, fmt.Sprint(row.Before, row.After)}
 	known := c.byKey[key]
 	if known == nil {
+		switch row.Change {
+		case result.AccessNarrowed:
+			row.Affected = allowedOnlyIn(g, reach.Base, reach.Head)
+		case result.AccessGained:
+			row.Affected = allowedOnlyIn(g, reach.Head, reach.Base)
+		default: // all requests are affected, or none
+		}
 		known = &change{AccessChange: row, destination: g.Destination}
 		c.byKey[key], c.list = known, append(c.list, known)
 	} else {

@@ -21,32 +21,67 @@ type sample struct {
 	share   float64  // that gets through
 }
 
+// sampleSet has the samples of a group.
+type sampleSet struct {
+	hosts  []string
+	byHost map[string]map[string][]sample // by host and path
+}
+
+func (set *sampleSet) add(g *reach.Group, r *dataplane.Request, testsMethod bool, share float64) {
+	s := sample{details: detailsOf(r), share: share}
+	if testsMethod {
+		s.method = reach.MethodOf(r)
+	}
+	if set.byHost == nil {
+		set.byHost = map[string]map[string][]sample{}
+	}
+	host := hostOf(g, r)
+	if set.byHost[host] == nil {
+		set.hosts = append(set.hosts, host)
+		set.byHost[host] = map[string][]sample{}
+	}
+	path, _, _ := strings.Cut(r.Path, "?")
+	set.byHost[host][path] = append(set.byHost[host][path], s)
+}
+
+// hasUnknownToken reports whether the search added a token that a proxy does not know, or a header in its place.
+func hasUnknownToken(r *dataplane.Request, paths []dataplane.Path) bool {
+	return dataplane.Worst(paths).Outcome.Reason == dataplane.InvalidToken && len(detailsOf(r)) > 0
+}
+
+// allowedOnlyIn describes the requests of a group that get through in one mesh, and fail in the other.
+func allowedOnlyIn(g *reach.Group, side, other int) []result.AllowedRequests {
+	var samples sampleSet
+	for _, t := range g.Traces {
+		here, there := reach.Summarize(t.Paths[side]), reach.Summarize(t.Paths[other])
+		share := max(0, there.Failed()-here.Failed())
+		if share > reach.Epsilon || !hasUnknownToken(&t.Request, t.Paths[side]) {
+			samples.add(g, &t.Request, t.TestsMethod, share)
+		}
+	}
+	if len(samples.hosts) == 0 {
+		return nil
+	}
+	return allowedByHost(g, samples.hosts, samples.byHost)
+}
+
 // permissionOf describes which requests of a group get through in one mesh. arrives selects the paths that count.
 func permissionOf(g *reach.Group, side int, arrives func(*dataplane.Path) bool) (p result.Permission) {
-	var hosts []string
-	samples := map[string]map[string][]sample{} // by host and path
+	var samples sampleSet
 	some, all := false, true
 	for _, t := range g.Traces {
-		s := sample{details: detailsOf(&t.Request), share: shareOf(t.Paths[side], arrives, &p)}
-		if s.share < reach.Epsilon && len(s.details) > 0 && dataplane.Worst(t.Paths[side]).Outcome.Reason == dataplane.InvalidToken {
-			continue // the search added a token that this proxy does not know, or a header in its place
+		share := shareOf(t.Paths[side], arrives, &p)
+		if share < reach.Epsilon && hasUnknownToken(&t.Request, t.Paths[side]) {
+			continue
 		}
-		if t.TestsMethod {
-			s.method = reach.MethodOf(&t.Request)
-		}
-		some, all = some || s.share > reach.Epsilon, all && s.share > 1-reach.Epsilon
-		host := hostOf(g, &t.Request)
-		if samples[host] == nil {
-			hosts, samples[host] = append(hosts, host), map[string][]sample{}
-		}
-		path, _, _ := strings.Cut(t.Request.Path, "?")
-		samples[host][path] = append(samples[host][path], s)
+		some, all = some || share > reach.Epsilon, all && share > 1-reach.Epsilon
+		samples.add(g, &t.Request, t.TestsMethod, share)
 	}
 	slices.Sort(p.Perhaps)
 	p.Perhaps = slices.Compact(p.Perhaps)
 	atGateway := g.Client.Kind == reach.GatewayClient
 	if some && (!all || atGateway) {
-		p.Allowed = allowedByHost(g, hosts, samples)
+		p.Allowed = allowedByHost(g, samples.hosts, samples.byHost)
 	}
 	switch {
 	case p.DependsOn != "":

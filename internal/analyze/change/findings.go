@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 )
 
@@ -77,6 +78,8 @@ type collector struct {
 	list        []*finding
 	sets        reach.SetPool
 	inNamespace map[string][]*reach.Client
+
+	dependencies [2]*dependency.Index
 }
 
 func newCollector(comparison *reach.Comparison, isReported bool) *collector {
@@ -93,9 +96,10 @@ func newCollector(comparison *reach.Comparison, isReported bool) *collector {
 }
 
 func (c *collector) add(v *verdict) {
-	client, distance := c.nearest(v)
+	described := describeRequest(&v.Difference)
+	client, distance := c.nearest(v, &described)
 	example := result.CallChange{
-		Fate: v.category, From: describeClient(cmp.Or(v.replacement, client)), Call: describeRequest(&v.Difference),
+		Fate: v.category, From: describeClient(cmp.Or(v.replacement, client)), Call: described,
 		LostProtection: v.lostProtection, SecondFault: v.secondFault, GainedMutualTLS: v.gainsMutualTLS(),
 		Before: reportedOutcome(v.before, &v.Before), After: reportedOutcome(v.after, &v.After),
 		Causes: v.blamed.Causes, Together: v.blamed.Together, Suspects: v.blamed.suspects, BypassedGateway: v.bypassedGateway,
@@ -195,8 +199,13 @@ func reportedOutcome(inferred *result.Outcome, traced *reach.Summary) result.Out
 }
 
 // nearest returns the most convincing client of a request. A smaller distance is more convincing.
-func (c *collector) nearest(v *verdict) (*reach.Client, int) {
-	const neighbor, remote, itself, unnamed = 0, 1, 2, 3
+func (c *collector) nearest(v *verdict, call *result.Call) (*reach.Client, int) {
+	const known, neighbor, remote, itself, unnamed = 0, 1, 2, 3, 4
+	if c.isReported && v.category == broken {
+		if client := c.knownClient(v, call); client != nil {
+			return client, known
+		}
+	}
 	d := v.Destination
 	isItself := func(client *reach.Client) bool {
 		source := &client.Sources[reach.Head]

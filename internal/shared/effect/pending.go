@@ -17,3 +17,12 @@ func PendingSettings(workload result.Ref, settings []string) result.Gap {
 		Text: "the new pods get settings that have changed since the running pods started: " + strings.Join(settings, ", "),
 	}
 }
+
+// InjectionSetting is the pending setting of a pod that gains or loses its sidecar.
+const InjectionSetting = "sidecar injection"
+
+// DecidesRequests reports whether a pending setting changes how a proxy captures or routes requests.
+// Others, such as the proxy's version or concurrency, rarely break one.
+func DecidesRequests(setting string) bool {
+	return setting == InjectionSetting || setting == "interceptionMode" || strings.HasPrefix(setting, "ISTIO_META_")
+}

@@ -1,0 +1,95 @@
+package change
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/shared/yamltext"
+)
+
+// sidecarImports finds the egress hosts that would give clients back a service. Lint finds such hosts too, but it tests only
+// a limited number of fixes, and knows fewer kinds of clients.
+type sidecarImports struct {
+	edited  sets.Set[string]       // the IDs of the inputs that are Sidecars
+	proxies map[string]*mesh.Proxy // of the head, by client name
+	scopers map[*mesh.View]*scope.Scoper
+}
+
+// newSidecarImports accepts a nil comparison.
+func newSidecarImports(d *result.Diff, comparison *reach.Comparison) *sidecarImports {
+	x := &sidecarImports{edited: sets.New[string](), proxies: map[string]*mesh.Proxy{}, scopers: map[*mesh.View]*scope.Scoper{}}
+	for i := range d.Inputs {
+		if d.Inputs[i].Ref().Kind == "Sidecar" {
+			x.edited.Insert(d.Inputs[i].ID)
+		}
+	}
+	if comparison == nil || x.edited.Len() == 0 {
+		return x
+	}
+	for _, client := range comparison.Clients {
+		if client.Kind == reach.Workload && client.Pods[reach.Head].HasProxy() {
+			x.proxies[client.Name()] = client.Pods[reach.Head].Proxy()
+		}
+	}
+	return x
+}
+
+// mayFix reports whether an edited Sidecar makes a request fail or leave the mesh.
+func (x *sidecarImports) mayFix(c *result.CallChange) bool {
+	return (c.Fate == broken || c.Fate == passthrough) && x.edited.HasAny(c.Causes...)
+}
+
+// missing returns one fix for each egress listener that does not import the host of a request for one of the clients.
+func (x *sidecarImports) missing(c *result.CallChange, clients []string) (fixes []result.Fix) {
+	for _, name := range clients {
+		proxy := x.proxies[name]
+		if proxy == nil {
+			continue
+		}
+		if x.scopers[proxy.View] == nil {
+			x.scopers[proxy.View] = scope.NewScoper(proxy.View, scope.NewRecorder())
+		}
+		scoper := x.scopers[proxy.View]
+		s := scoper.For(proxy)
+		listener := s.EgressFor(c.Call.Port, "")
+		svc := visibleService(scoper, proxy, c)
+		if s.Sidecar == nil || listener == nil || listener.Spec == nil || svc == nil {
+			continue
+		}
+		if slices.ContainsFunc(listener.Services, func(imported *scope.Service) bool { return imported.Host == svc.Host }) {
+			continue
+		}
+		host := svc.Host
+		if snapshot.HasVariable(host) { // the real name is unknown
+			host = "*"
+		}
+		field := fmt.Sprintf("spec.egress[%d].hosts", listener.Index)
+		entry := yamltext.Sprintf("- %s", svc.Namespace+"/"+host)
+		fixes = appendNew(fixes, result.Fix{Object: s.Sidecar.Ref(), Text: "to " + field, Field: field, YAML: entry})
+	}
+	return fixes
+}
+
+// visibleService returns the service that a proxy could import for a request, or nil. Like istiod, it prefers the proxy's namespace.
+func visibleService(scoper *scope.Scoper, proxy *mesh.Proxy, c *result.CallChange) (found *mesh.Service) {
+	candidates := proxy.View.ServicesByHost(dependency.ServiceHost(c.Host))
+	if backends := c.Before.AnsweredBy; len(candidates) == 0 && len(backends) == 1 && strings.HasPrefix(backends[0].Service, "*") {
+		candidates = proxy.View.ServicesByHost(backends[0].Service)
+	}
+	for _, svc := range candidates {
+		isBetter := found == nil || svc.Namespace == proxy.Namespace
+		if isBetter && scoper.Visible(svc, proxy.Namespace) {
+			found = svc
+		}
+	}
+	return found
+}

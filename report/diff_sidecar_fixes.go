@@ -1,0 +1,111 @@
+package report
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+)
+
+// shownSidecarFixes limits a text report unless all is asked for.
+const shownSidecarFixes = 3
+
+// isImport reports whether a fix adds a host to an egress listener of a Sidecar.
+func isImport(fix result.Fix) bool {
+	return fix.Object.Kind == "Sidecar" && strings.HasSuffix(fix.Field, ".hosts") && strings.HasPrefix(fix.YAML, "- ")
+}
+
+// sidecarFix has all hosts that known clients need, and that one Sidecar does not import.
+type sidecarFix struct {
+	sidecar   result.Ref
+	listeners []result.Fix // one for each egress listener
+	hosts     int
+}
+
+// sidecarFixes combines the imports that requests and new lint findings ask for, the worst request first.
+func (v *diffView) sidecarFixes() (fixes []sidecarFix) {
+	var imports []result.Fix
+	for _, c := range v.worstFirst(func(c *result.CallChange) bool { return len(c.MissingImports) > 0 }) {
+		imports = append(imports, c.MissingImports...)
+	}
+	for i := range v.Findings.New {
+		if f := &v.Findings.New[i]; len(f.Fix) > 0 && isImport(f.Fix[0]) {
+			imports = append(imports, f.Fix[0])
+		}
+	}
+	for _, ofSidecar := range groupBy(imports, func(fix result.Fix) string { return refName(fix.Object) }) {
+		combined := sidecarFix{sidecar: ofSidecar[0].Object}
+		for _, ofListener := range groupBy(ofSidecar, func(fix result.Fix) string { return fix.Field }) {
+			entries := distinct(mapped(ofListener, func(fix result.Fix) string { return strings.TrimSpace(fix.YAML) }))
+			slices.Sort(entries)
+			fix := result.Fix{Object: combined.sidecar, Field: ofListener[0].Field, YAML: strings.Join(entries, "\n")}
+			combined.listeners = append(combined.listeners, fix)
+			combined.hosts += len(entries)
+		}
+		fixes = append(fixes, combined)
+	}
+	return fixes
+}
+
+func (f *sidecarFix) title() string {
+	return refText(f.sidecar) + " does not import " + count(f.hosts, "host that is", "hosts that are") + " in use"
+}
+
+func (f *sidecarFix) notes() []textui.Note {
+	return mapped(f.listeners, func(fix result.Fix) textui.Note { return fixNote(&fix, f.sidecar) })
+}
+
+// partialFixTest returns a test for the findings whose fix has only one of the hosts that its Sidecar lacks.
+func (v *diffView) partialFixTest() func(result.Finding) bool {
+	hosts := map[string]int{}
+	for _, fix := range v.sidecarFixes() {
+		hosts[refName(fix.sidecar)] = fix.hosts
+	}
+	return func(f result.Finding) bool {
+		return len(f.Fix) > 0 && isImport(f.Fix[0]) && hosts[refName(f.Fix[0].Object)] > 1
+	}
+}
+
+// newFindings returns the new lint findings. In a condensed report, one fix for each Sidecar replaces their partial fixes.
+func (v *diffView) newFindings() []result.Finding {
+	if v.stated == nil {
+		return v.Findings.New
+	}
+	hasPartialFix := v.partialFixTest()
+	return mapped(v.Findings.New, func(f result.Finding) result.Finding {
+		if hasPartialFix(f) {
+			f.Fix = nil
+		}
+		return f
+	})
+}
+
+// sidecarFixesBeyond returns the fixes that none of some findings has completely.
+func (v *diffView) sidecarFixesBeyond(shown []result.Finding) []sidecarFix {
+	hasFinding := map[string]bool{}
+	for i := range shown {
+		if f := &shown[i]; len(f.Fix) > 0 && isImport(f.Fix[0]) {
+			hasFinding[refName(f.Fix[0].Object)] = true
+		}
+	}
+	return slices.DeleteFunc(v.sidecarFixes(), func(f sidecarFix) bool { return f.hosts == 1 && hasFinding[refName(f.sidecar)] })
+}
+
+func (w *diffWriter) sidecarFixes(shown []result.Finding) {
+	fixes := w.view.sidecarFixesBeyond(shown)
+	n := min(len(fixes), limit(w.o.All, shownSidecarFixes))
+	for _, fix := range fixes[:n] {
+		w.Blank()
+		w.Headline(textui.Plain, "", fix.title())
+		w.Indent().Notes(fix.notes()...)
+	}
+	w.omitCount(len(fixes)-n, "more fix for a Sidecar", "more fixes for Sidecars")
+}
+
+func (m *markdown) sidecarFixes() {
+	fixes := m.view.sidecarFixesBeyond(m.view.Findings.New)
+	if len(fixes) > 0 {
+		m.show("Missing imports", mapped(fixes, func(f sidecarFix) string { return "- " + plain(f.title()) + "\n" + noteList(f.notes()) }))
+	}
+}
