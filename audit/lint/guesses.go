@@ -18,7 +18,7 @@ func (p *Pass) weighGuesses(f *finding) {
 	if f.Assumed || f.affectsOnly(isAssumedSidecar) {
 		f.markAssumed()
 	}
-	unproven := cmp.Or(p.assumedChartNote(f), p.assumedAbsenceNote(f.missing))
+	unproven := cmp.Or(p.assumedChartNote(f), p.assumedAbsenceNote(f))
 	if unproven != "" {
 		f.limitToWarning()
 	}
@@ -57,8 +57,9 @@ func (f *finding) limitToWarning() {
 }
 
 // assumedAbsenceNote returns "" if the input proves that a resource does not exist. A diff proves it by deleting the resource.
-func (p *Pass) assumedAbsenceNote(missing *missingResource) string {
-	if missing == nil {
+func (p *Pass) assumedAbsenceNote(f *finding) string {
+	missing := f.missing
+	if missing == nil || p.omitsGatewayNamespace(f.Object, missing.key) {
 		return ""
 	}
 	answer := p.lookUp(missing)

@@ -73,3 +73,9 @@ func (p *Pass) lookUpHost(m *missingResource) inventory.Answer {
 	}
 	return answer
 }
+
+// omitsGatewayNamespace reports whether a route looks in its own namespace for a Gateway that the input has in another one.
+// That counts as a typo, because routes usually share a Gateway across namespaces.
+func (p *Pass) omitsGatewayNamespace(route result.Ref, gateway snapshot.Key) bool {
+	return gateway.Namespace == route.Namespace && p.inventory().HasGatewayNamed(gateway)
+}
