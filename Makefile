@@ -96,7 +96,7 @@ lint-modules: ## Lint new code in the conformance and e2e modules
 	  (cd $$module && $$linter run --enable $(STRICT) --new-from-rev $(RELEASE)) || exit 1; done
 
 # Each release keeps the Go API of the previous one, so the latest release covers them all.
-API_RELEASE := c8aff4b8
+API_RELEASE := 8d1d46cd
 
 bin/api/%.zip:
 	mkdir -p bin/api && apidiff=$$($(TOOL) -n apidiff) && source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && \
@@ -276,6 +276,8 @@ conformance: conformance-build ## Compare with istiod's own generators: samples,
 	  bin/genmesh -shape all -o bin/shapes && bin/samples -o bin/samples-meshes
 	cd conformance && for seed in 1 2 3 4 5 6; do bin/genmesh -clusters -seed $$seed -n 1 -o bin/seeds || exit 1; done
 	cd conformance && for seed in 11 17 19 29 34 35; do bin/genmesh -ambient -seed $$seed -n 1 -o bin/seeds || exit 1; done
+	cd conformance && bin/genmesh -families pools -seed 1 -n 8 -o bin/seeds && \
+	  bin/genmesh -families compliance,gateways,gatewayapi,pools -seed 101 -n 4 -o bin/seeds
 	$(GO) run ./internal/dev/meshtest/cmd -n 18 -o conformance/bin/seeds
 	$(CONFORM) -messages ../bin/messages -lenient -bytes-bars -rules rules.md $(addprefix ../,$(CASES) $(REGRESS)) bin/shapes/* bin/seeds/* bin/samples-meshes/*
 

@@ -70,7 +70,7 @@ var onlyHere = map[string][]string{
 	},
 	"github.com/envoyproxy/go-control-plane": {
 		"audit/calls", "audit/cause", "audit/envoy", "audit/explain", "audit/follow", "audit/sent", "audit/verify", "audit/xds", "audit/xds/",
-		"internal/analyze/dataplane", "internal/predict/compliance",
+		"internal/analyze/dataplane", "internal/predict/compliance", "internal/predict/inference",
 		"internal/analyze/envoycheck", "internal/predict/sharedroutes", "internal/predict/chainparts", "internal/predict/xdsdigest",
 	},
 	module + "internal/analyze/change": {"audit/fates", "internal/analyze/migration", "internal/analyze/suggest", "internal/decide/verdict"},

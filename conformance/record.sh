@@ -6,6 +6,7 @@
 # Usage: conformance/record.sh FIRST_SEED LAST_SEED
 # The answers of other versions, in folders beside this one's, are kept as they are.
 # In each folder, the meshes named gateway-api-* have the Gateway API and Ingresses, and waypoints-* use ambient mode.
+# Those named pools-* have InferencePools, and compliance-* set each COMPLIANCE_POLICY.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 first=${1:-1} last=${2:-50} bin=conformance/bin
@@ -41,6 +42,18 @@ done
 for seed in 2 11 19 27 33 34; do
   name=$(printf 'waypoints-%04d' "$seed")
   "$bin/genmesh" -ambient -seed "$seed" >"$work/raw.yaml"
+  bin/kubectl-mesh_audit complete -q --istio-version $version -f "$work/raw.yaml" >"$work/$name.yaml"
+  record "$name"
+done
+for seed in 1 2 3 4; do
+  name=$(printf 'pools-%04d' "$seed")
+  "$bin/genmesh" -families pools -seed "$seed" >"$work/raw.yaml"
+  bin/kubectl-mesh_audit complete -q --istio-version $version -f "$work/raw.yaml" >"$work/$name.yaml"
+  record "$name"
+done
+for seed in 1 2 3; do
+  name=$(printf 'compliance-%04d' "$seed")
+  "$bin/genmesh" -ambient -families compliance,gateways -seed "$seed" >"$work/raw.yaml"
   bin/kubectl-mesh_audit complete -q --istio-version $version -f "$work/raw.yaml" >"$work/$name.yaml"
   record "$name"
 done

@@ -34,7 +34,8 @@ func newPickerMesh(t *testing.T) pickerMesh {
 	// The suffix starts the SHA-256 of "chat".
 	m.generated = meshtest.Labeled(meshtest.Object("Service", "shop/chat-ip-31e06f7d", "clusterIP: None", "selector: {app: chat}",
 		"ports: [{name: http-0, port: 54321, targetPort: 8000}]"),
-		"istio.io/inferencepool-name: chat", "istio.io/inferencepool-extension-service: picker",
+		"internal.istio.io/service-semantics: inferencepool", "istio.io/inferencepool-name: chat",
+		"istio.io/inferencepool-extension-service: picker",
 		"istio.io/inferencepool-extension-port: '9002'", "istio.io/inferencepool-extension-failure-mode: FailClose")
 	return m
 }
@@ -59,7 +60,7 @@ func TestPickerIsNeededByGateway(t *testing.T) {
 		m.lint(naming+m.hiddenPicker(), "does not receive cluster outbound|9002||picker.shop.svc.cluster.local")
 	}
 	m.diff(m.pool+m.picker, m.pool, breaks, pickerFailure)
-	m.explain("edge/llm-istio http://llm.example.org/", m.pool+m.hiddenPicker(), noVerdict, pickerFailure)
+	m.explain("edge/llm-istio http://llm.example.org/", m.pool+m.hiddenPicker(), breaks, "picker.shop.svc.cluster.local")
 	m.expect(passes, "edge/llm-istio", "scope", "--host", "picker.shop", "-f", m.file(m.pool+m.picker))
 	m.filter(strings.Replace(m.pool, "name: picker", "name: picker, failureMode: FailOpen", 1)+m.picker, breaks, "without the picker")
 
@@ -77,7 +78,7 @@ func TestPickerWithGatewayFilter(t *testing.T) {
 	kept := meshtest.Annotated(meshtest.Object("EnvoyFilter", "edge/keep", "priority: 1"),
 		"envoyfilter.istio.io/referenced-services: shop/picker.shop.svc.cluster.local")
 	m.filter(m.pool+m.picker+m.generated+kept, passes, "")
-	m.expect(passes, "routes to the service's InferencePool",
+	m.expect(passes, "HTTPRoute shop/llm routes to the service",
 		"scope", "--host", "chat-ip-31e06f7d.shop", "--set-env", enableFilter, "-f", m.file(m.generated+m.picker))
 	m.expect(passes, pickerFailure, "suggest", "--all", "-f", m.file(m.pool+m.picker))
 	m.expect(passes, "does not name the picker", "suggest", "--all", "-f", m.file(m.picker))

@@ -6,6 +6,7 @@ import (
 	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	authzv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/ext_authz/v3"
+	extprocv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/ext_proc/v3"
 	faultv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/fault/v3"
 	healthv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/health_check/v3"
 	jwtv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/jwt_authn/v3"
@@ -38,7 +39,17 @@ func newFilter(m *hcmv3.HttpFilter, memo *memo) httpFilter {
 	if name := m.GetName(); name == "istio.sidecar.xfcc_client_identity" || name == "istio.waypoint.xfcc_client_identity" {
 		f.kind = "peer_metadata" // only reports the tunnel's client in a header
 	}
+	if f.kind == "ext_proc" && isEndpointPicker(m.GetTypedConfig()) {
+		f.kind = "endpoint_picker"
+	}
 	return f
+}
+
+// isEndpointPicker recognizes the filter that istiod adds for InferencePools, by the name of its placeholder cluster.
+func isEndpointPicker(config *anypb.Any) bool {
+	filter, _ := unpack(config, (*extprocv3.ExternalProcessor)(nil)).(*extprocv3.ExternalProcessor)
+	isIdle := filter.GetProcessingMode().GetRequestHeaderMode() == extprocv3.ProcessingMode_SKIP
+	return isIdle && filter.GetGrpcService().GetEnvoyGrpc().GetClusterName() == "dummy"
 }
 
 // passive filters change nothing that a caller sees, or nothing without data.
@@ -46,7 +57,7 @@ var passive = map[string]bool{
 	"router": true, "cors": true, "fault": true, "rbac": true, "jwt_authn": true, "grpc_stats": true, "grpc_web": true, "stats": true,
 	"metadata_exchange": true, "peer_metadata": true, "buffer": true, "compressor": true, "decompressor": true, "tap": true,
 	"stateful_session": true, "set_filter_state": true, "dynamic_forward_proxy": true, "authn": true, "on_demand": true, "upstream_codec": true,
-	"waypoint_downstream_peer_metadata": true, "waypoint_upstream_peer_metadata": true,
+	"waypoint_downstream_peer_metadata": true, "waypoint_upstream_peer_metadata": true, "endpoint_picker": true,
 }
 
 // filters runs the HTTP filters.
@@ -81,6 +92,9 @@ func (w *walk) filters(t trail, m *manager, r *request, to chosen) {
 				to.quiet = router.GetSuppressEnvoyHeaders()
 				w.act(t.mayBe(w.proxy.memo.unsimulatedIn(&to)), r, to)
 				return
+			case f.kind == "endpoint_picker" && own != nil:
+				step.Note = "asks the InferencePool's picker for an endpoint"
+				t = t.step(step)
 			case f.kind == "alpn":
 				w.istioALPN = true
 			case f.kind == "cors" && to.route.GetRoute() != nil: // Envoy ignores the policy of a redirect or a direct response

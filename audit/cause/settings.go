@@ -31,6 +31,7 @@ func (f *Finder) Locate(view *mesh.View, causes []result.Cause) (out []result.Ca
 	for _, c := range causes {
 		switch {
 		case !c.Object.IsZero():
+			c.Object = f.mesh.Editable(c.Object)
 		case c.Word == "gateway-cluster-filter" && view.Istiod != nil:
 			c.Object, c.Field = view.Istiod.Ref(), "env[PILOT_FILTER_GATEWAY_CLUSTER_CONFIG]"
 		case c.Field != "":

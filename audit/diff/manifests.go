@@ -7,6 +7,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/inferencepool"
 )
 
 const replicasField = "spec.replicas"
@@ -275,7 +276,7 @@ func (c *comparer) linkGenerated(differences []*difference) {
 		edit := result.GeneratedEdit{Input: d.Input, Assumed: d.latest().Assumed}
 		if i, found := c.inputs.byObject[d.manifest]; found {
 			edit.ID = c.out.Inputs[i].ID
-			if d.manifest.kind == effect.Canary {
+			if d.manifest.kind == effect.Canary || d.manifest.kind == inferencepool.Kind {
 				c.inputs.byObject[o] = i
 			}
 		}

@@ -30,6 +30,7 @@ func (x *explainer) answer(ends []follow.End, noFix bool) *Answer {
 		out.Path = append(out.Path, x.path(check)...)
 	}
 	out.Why, out.Connections = x.why(&worst), x.connections(&worst)
+	x.noteUnevaluatedPolicy(out, ends)
 	for _, others := range alike(ends)[1:] {
 		e := follow.Worst(others)
 		out.Others = append(out.Others, result.Other{Outcome: x.ending(others, others), Why: x.why(&e)})

@@ -13,6 +13,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/inferencepool"
 )
 
 // backends makes destinations for the routes of one object.
@@ -56,6 +57,8 @@ func (b *backends) destination(ref *gw.BackendObjectReference) (*networking.Dest
 		}
 	case group == "multicluster.x-k8s.io" && kind == "ServiceImport":
 		host = b.fullName(host, space)
+	case kind == "InferencePool":
+		return b.poolDestination(ref, b.target(ref))
 	default:
 		return nowhere, nil
 	}
@@ -70,14 +73,20 @@ func (b *backends) missing(ref *gw.BackendObjectReference, to *networking.Destin
 	if to.Host == "" {
 		return true
 	}
-	return or(ref.Kind, "Service") != "Hostname" && b.Service(string(or(ref.Namespace, gw.Namespace(b.namespace))), string(ref.Name)) == nil
+	at := b.target(ref)
+	return at.kind != "Hostname" && at.kind != "InferencePool" && b.Service(at.namespace, at.name) == nil
+}
+
+// target returns the resource that a backend refers to.
+func (b *backends) target(ref *gw.BackendObjectReference) owner {
+	return owner{string(or(ref.Kind, "Service")), string(or(ref.Namespace, gw.Namespace(b.namespace))), string(ref.Name)}
 }
 
 // unreached notes a backend that istiod finds nothing for, and what follows (GWA-37,
 // GWA-38). fails is what callers see; empty: no call fails.
 func (b *backends) unreached(m *snapshot.Meta, field string, ref *gw.BackendObjectReference, then, fails string) {
 	to, err := b.destination(ref)
-	at := owner{string(or(ref.Kind, "Service")), string(or(ref.Namespace, gw.Namespace(b.namespace))), string(ref.Name)}
+	at := b.target(ref)
 	if err != nil || !b.missing(ref, to) || b.unread(at.namespace) {
 		return
 	}
@@ -88,8 +97,7 @@ func (b *backends) unreached(m *snapshot.Meta, field string, ref *gw.BackendObje
 	case b.isInferencePool(ref, at) && !b.Flags.Inference:
 		out.Text = "istiod supports InferencePools only with ENABLE_GATEWAY_API_INFERENCE_EXTENSION=true"
 	case b.isInferencePool(ref, at):
-		b.out.Gaps = append(b.out.Gaps, result.Gap{Kind: result.Unmodelled, Object: m.Ref(), All: true, Code: "unmodeled-backend", Field: field,
-			Text: "requests to " + at.String() + " are not modeled. They fail unless istiod has ENABLE_GATEWAY_API_INFERENCE_EXTENSION=true"})
+		b.unreachedPool(&out, ref, at, then)
 		return
 	case at.kind == "XBackend" && b.Flags.XBackends && b.mayUse(ref, at):
 		b.out.Gaps = append(b.out.Gaps, result.Gap{Kind: result.Unmodelled, Object: m.Ref(), All: true, Code: "unmodeled-backend", Field: field,
@@ -112,7 +120,7 @@ func (b *backends) unreached(m *snapshot.Meta, field string, ref *gw.BackendObje
 // isInferencePool reports a permitted reference to a kind that istiod can route to (pilot/pkg/config/kube/gateway/conversion.go).
 func (b *backends) isInferencePool(ref *gw.BackendObjectReference, at owner) bool {
 	group := string(or(ref.Group, ""))
-	isKnownGroup := group == "inference.networking.k8s.io" && b.Behaviours.StableInference ||
+	isKnownGroup := group == inferencepool.Group && b.Behaviours.StableInference ||
 		group == "inference.networking.x-k8s.io" && b.Behaviours.AlphaInference
 	return at.kind == "InferencePool" && isKnownGroup && b.mayUse(ref, at)
 }

@@ -30,6 +30,8 @@ type Input struct {
 	Behaviours Behaviours
 
 	InvalidCABundles []snapshot.InvalidCABundle
+	// Pool looks up an InferencePool that has no Service. If it is nil, each such pool is unknown.
+	Pool func(namespace, name string) PoolPresence
 }
 
 // Flags are the variables of istiod that the translation obeys.
@@ -68,6 +70,10 @@ type Behaviours struct {
 	InsecureFallback   bool // GWA-24: the validation mode AllowInsecureFallback is read
 	AlphaInference     bool // FLAG-21: InferencePools are in inference.networking.x-k8s.io
 	StableInference    bool // FLAG-21: InferencePools are in inference.networking.k8s.io
+	PoolPorts          bool // GWA-53: a pool's Service has HTTP ports, and the first one's cluster has the endpoints of all
+	PoolAppProtocol    bool // GWA-53: those ports have the pool's appProtocol
+	MergedPickers      bool // GWA-54: every route of a host keeps its pickers; before, only the oldest did
+	PoolServedEndpoint bool // GWA-55: the load balancer reports the endpoint that served a request
 	XBackends          bool // REG-26: XBackends are read with the alpha flag
 }
 
@@ -78,6 +84,7 @@ type Output struct {
 	DestinationRules []snapshot.Config[*networking.DestinationRule]
 	Gaps             []result.Gap
 	Idle             []result.Idle
+	PoolGateways     []string // "namespace/name" of the parents of routes to InferencePools
 }
 
 // VirtualService is one that routes, or Ingresses, were made into.

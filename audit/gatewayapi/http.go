@@ -49,6 +49,7 @@ func (t *translation) httpRoutes() {
 	for _, o := range of[*gw.HTTPRouteSpec](t) {
 		parts := t.httpParts(httpRoute, o.Meta, o.spec.ParentRefs, o.spec.Hostnames, rulesOfHTTP(o.spec))
 		taken[snapshot.Key{Namespace: o.Namespace, Name: o.Name}] = len(parts)
+		t.notePoolGateways(o.Namespace, o.spec)
 		t.collect(parts)
 	}
 	for _, o := range of[*gw.GRPCRouteSpec](t) {
@@ -150,6 +151,7 @@ func (t *translation) merge(key string, parts []*httpPart) {
 		routes = append(routes, p.routes...)
 		parents = append(parents, p.kind+"/"+p.of.Name+"."+p.of.Namespace)
 	}
+	t.assignPickers(parts, routes)
 	vs := VirtualService{Config: snapshot.Config[*networking.VirtualService]{
 		Meta: madeRoutes(first.of, first.gateway, strings.ReplaceAll(key, "/", "~"), strings.Join(parents, ",")),
 		Spec: &networking.VirtualService{Hosts: []string{first.host}, Gateways: []string{first.gateway}},

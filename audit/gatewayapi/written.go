@@ -7,7 +7,7 @@ type Origin struct {
 	Object       *snapshot.Meta
 	Field        string   // "spec.rules[1].matches[0]"
 	Destinations []string // the fields of its destinations, "spec.rules[1].backendRefs[0]"; nil: not known
-	Pools        []Pool   // the backends that are InferencePools
+	Pools        []Pool   // the InferencePools whose pickers it calls, or might call
 }
 
 // writtenAs are, by kind, the fields that people write for those of what istiod makes.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	networking "istio.io/api/networking/v1alpha3"
 	"k8s.io/apimachinery/pkg/labels"
@@ -71,9 +72,11 @@ func (p *Pass) withoutPods(view *mesh.View, svc *mesh.Service, found selecting) 
 		p.NotJudged(svc.Ref, "no workload in the input has all the labels %s, but an operator might add them", labels.FormatLabels(svc.Selector))
 		return
 	}
+	object := p.Mesh.Editable(svc.Ref)
+	kind, _, _ := strings.Cut(object.Kind, ".") // without the API group
 	f := result.Finding{
-		Object: svc.Ref, Field: "spec.selector", Symptom: "503 UH",
-		Message: "Service selects no pods",
+		Object: object, Field: "spec.selector", Symptom: "503 UH",
+		Message: kind + " selects no pods",
 		Cause:   fmt.Sprintf("No pod in namespace %s has the labels %s.", svc.Namespace, labels.FormatLabels(svc.Selector)),
 	}
 	if found.meant == nil {
@@ -82,6 +85,9 @@ func (p *Pass) withoutPods(view *mesh.View, svc *mesh.Service, found selecting) 
 	if found.meant != nil {
 		f.Cause += didYouMean(labels.FormatLabels(found.meant))
 		f.Fix = []result.Fix{{Object: svc.Ref, Field: "spec", YAML: "selector: " + snapshot.Flow(found.meant)}}
+		if object != svc.Ref {
+			f.Fix = []result.Fix{{Object: f.Object, Field: "spec.selector", YAML: "matchLabels: " + snapshot.Flow(found.meant)}}
+		}
 		p.Report(f, p.calling(cluster)...)
 		return
 	}
@@ -91,7 +97,7 @@ func (p *Pass) withoutPods(view *mesh.View, svc *mesh.Service, found selecting) 
 	case !found.judgeable(p):
 		p.NotJudged(svc.Ref, "no workload in the input has the labels %s", labels.FormatLabels(svc.Selector))
 	default:
-		f.Cause += fmt.Sprintf(" %s routes to this Service.", refText(by))
+		f.Cause += fmt.Sprintf(" %s routes to this %s.", refText(by), kind)
 		p.Report(f, touched...).missing = missingWorkload(svc.Namespace, svc.Selector)
 	}
 }

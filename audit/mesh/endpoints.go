@@ -214,6 +214,13 @@ func (v *View) EndpointsByPort(svc *Service, port int) []*Endpoint {
 	if len(rows) == 0 {
 		return nil
 	}
+	if v.MergesPorts(svc) {
+		all := make([]*Endpoint, len(rows))
+		for i := range rows {
+			all[i] = &rows[i]
+		}
+		return all
+	}
 	services := v.byHost[svc.Host]
 	for i := len(services) - 1; i >= 0; i-- {
 		if s := services[i]; s.Namespace == svc.Namespace && s.Port(port) != nil {

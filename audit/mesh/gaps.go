@@ -10,6 +10,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/inferencepool"
 )
 
 // gaps collects what the model leaves out of a mesh.
@@ -118,6 +119,10 @@ func (m *Mesh) objectGaps(g *gaps) {
 	}
 	for i := range m.Snapshot.Unmodelled {
 		object := &m.Snapshot.Unmodelled[i]
+		if object.Kind == inferencepool.Kind {
+			poolGap(object, g)
+			continue
+		}
 		gap := result.Gap{Kind: result.Unmodelled, Object: object.Ref(), Text: object.Kind + " is not modeled"}
 		kind, _, _ := strings.Cut(object.Kind, ".") // without the group
 		if kind == "UDPRoute" {                     // GWA-13

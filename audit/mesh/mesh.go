@@ -58,6 +58,7 @@ func New(snap *snapshot.Snapshot) *Mesh {
 		view.work, view.pods = nil, nil
 	}
 	m.objectGaps(g)
+	m.virtualMachineGaps(g)
 	m.keepRevision(g)
 	sortGaps(g.list)
 	m.Gaps = g.list

@@ -150,6 +150,7 @@ func viewOf(snap *snapshot.Snapshot, istiod *snapshot.Istiod) *View {
 	view.Cluster = firstNonEmpty(env["CLUSTER_ID"], view.Cluster)
 	view.Version, view.VersionAssumed = istiodVersion(snap, istiod)
 	view.Flags = FlagsOf(view.Version, env)
+	view.Flags.GatewayAPI.Inference = view.Flags.GatewayAPI.Inference || view.isInferenceUnknown(snap)
 	view.Behaviours = BehavioursOf(view.Version)
 	view.KeySetBytes, view.Whole = snap.Overrides.KeySetBytes, snap.Whole()
 	return view

@@ -10,7 +10,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/gatewayapi"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/shared/istiodenv"
 )
 
 // routing adds what istiod makes of the Gateway API and of Ingresses to the lists
@@ -41,6 +40,7 @@ func (v *View) routing(snap *snapshot.Snapshot, g *gaps) []result.Idle {
 	for _, gap := range made.Gaps {
 		g.add(gap)
 	}
+	v.notePoolGateways(snap, made.PoolGateways, g)
 	return made.Idle
 }
 
@@ -61,7 +61,7 @@ func (v *View) routingInput(snap *snapshot.Snapshot) *gatewayapi.Input {
 			Service: v.Config.GetIngressService(), Namespace: v.Flags.IngressNamespace,
 		},
 	}
-	in.Flags.Inference = in.Flags.Inference || v.isFlagUnknown(snap, istiodenv.InferenceExtension)
+	in.Pool = func(namespace, name string) gatewayapi.PoolPresence { return v.poolPresence(snap, namespace, name) }
 	_, isAlphaKnown := snap.Overrides.Env["PILOT_ENABLE_ALPHA_GATEWAY_API"]
 	mayEnableAlpha := in.Flags.Alpha || v.Istiod == nil && !isAlphaKnown
 	in.Flags.XBackends = mayEnableAlpha && v.Behaviours.GatewayAPI.XBackends
@@ -89,12 +89,4 @@ func finder[T any](list []T, v *View, meta func(*T) *snapshot.Meta) func(namespa
 		}
 		return &list[i]
 	}
-}
-
-// isFlagUnknown reports whether the input lacks the value of a variable of istiod.
-func (v *View) isFlagUnknown(snap *snapshot.Snapshot, name string) bool {
-	if _, isSet := snap.Overrides.Env[name]; isSet {
-		return false
-	}
-	return v.Istiod == nil || slices.ContainsFunc(v.Istiod.Env, func(e snapshot.EnvVar) bool { return e.Name == name && e.From != "" })
 }

@@ -85,6 +85,7 @@ type View struct {
 
 	ignoredSettings  []result.Cause
 	foreignListeners []foreignListener
+	poolGateways     []string // see Proxy.RoutesToPool
 }
 
 // VirtualService is a VirtualService whose hosts, gateways and destinations

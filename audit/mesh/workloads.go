@@ -42,7 +42,7 @@ func (v *View) workloadInstances(snap *snapshot.Snapshot) []*workloadInstance {
 		if !healthy && !v.countsUnhealthy() {
 			continue
 		}
-		w := v.entryInstance(entry.Spec, &entry.Meta, joined(entry.Spec.GetLabels(), entry.Labels))
+		w := v.entryInstance(entry.Spec, &entry.Meta, EntryLabels(entry))
 		if v.Behaviours.WorkloadHealth {
 			w.row.Health = healthIf(healthy)
 		}
@@ -106,7 +106,7 @@ func (v *View) entryInstance(entry *networking.WorkloadEntry, m *snapshot.Meta, 
 	}
 	backend := &Backend{
 		Locality: locality, Network: entry.GetNetwork(), Cluster: v.Cluster,
-		Weight: entry.GetWeight(), Namespace: m.Namespace, Workload: m.Name, TLSMode: tlsDisabled,
+		Weight: entry.GetWeight(), Namespace: m.Namespace, Workload: m.Name, TLSMode: entryTLSMode(entry, labels),
 		Labels: v.at(LabelsOf(labels), location{cluster: v.Cluster, locality: locality, network: network}),
 	}
 	if name, found := m.Labels[workloadNameLabel]; found {
@@ -116,10 +116,7 @@ func (v *View) entryInstance(entry *networking.WorkloadEntry, m *snapshot.Meta, 
 		backend.Workload = group
 	}
 	if account := entry.GetServiceAccount(); account != "" {
-		backend.Identity, backend.TLSMode = v.Identity(m.Namespace, account), "istio"
-	}
-	if mode, found := labels[tlsModeLabel]; found {
-		backend.TLSMode = mode
+		backend.Identity = v.Identity(m.Namespace, account)
 	}
 	backend.MTLS = backend.TLSMode == "istio"
 	backend.Ambient = m.Annotations[redirectionAnnotation] == "enabled"

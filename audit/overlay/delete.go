@@ -7,6 +7,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/inferencepool"
 )
 
 // owner identifies the target of an owner reference. A custom owner is a Generator or not part of the mesh, and its kind has no group.
@@ -101,6 +102,8 @@ func (l *laying) remove(keys []snapshot.Key) {
 			l.goneNamespaces[k.Name] = true
 		case k.Kind == snapshot.GatewayKind:
 			l.remove(l.deployedFor(k))
+		case k.Kind == inferencepool.Kind:
+			l.removePoolService(k)
 		case k.Kind == "Service":
 			l.dropSlices(k)
 		case k.Kind == "Pod":

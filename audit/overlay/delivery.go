@@ -119,11 +119,16 @@ func (l *laying) takeOverService(generated load.Object) {
 
 // addGenerated applies a controller's resource as if it were in the files.
 func (l *laying) addGenerated(o load.Object) {
+	l.addReplacement(o)
+	l.mergeForeign(o)
+}
+
+// addReplacement is like addGenerated for a controller that owns all fields of the resource.
+func (l *laying) addReplacement(o load.Object) {
 	key := keyOf(o)
 	if m, ok := o.Obj.(metav1.Object); ok && l.find(key) != nil && !isSynthesized(l.find(key)) {
 		m.SetAnnotations(withoutKeys(m.GetAnnotations(), snapshot.AssumedAnnotation))
 	}
-	l.mergeForeign(o)
 	l.files.Objects = append(l.files.Objects, o)
 	l.given[key] = true
 }

@@ -42,6 +42,8 @@ func restoreRouting(row *snapshot.Routing) runtime.Object {
 		return &gatewayv1.GatewayClass{TypeMeta: typeMeta, ObjectMeta: meta, Spec: *spec.DeepCopy()}
 	case *gatewayv1.GatewaySpec:
 		return &gatewayv1.Gateway{TypeMeta: typeMeta, ObjectMeta: meta, Spec: *spec.DeepCopy()}
+	case *gatewayv1.HTTPRouteSpec:
+		return &gatewayv1.HTTPRoute{TypeMeta: typeMeta, ObjectMeta: meta, Spec: *spec.DeepCopy()}
 	case *gatewayv1.ListenerSetSpec:
 		return &gatewayv1.ListenerSet{TypeMeta: typeMeta, ObjectMeta: meta, Spec: *spec.DeepCopy()}
 	}

@@ -34,6 +34,9 @@ func (s *Scoper) key(p *mesh.Proxy, cfg *sidecarConfig, gateways *MergedGateway,
 		k.Gateways = waypointNames(p)
 		k.Features += flag(p.HasDoubleHBONE()) + flag(p.ForwardsClientIdentity())
 	}
+	if p.RoutesToPool() {
+		k.Features += "pool"
+	}
 	if cfg != nil {
 		k.Sidecar = cfg.Namespace + "/" + cfg.Name
 	}

@@ -21,6 +21,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/inferencepool"
 )
 
 // Add compacts one object into the snapshot and reports whether anything of it
@@ -51,7 +52,11 @@ func (b *Builder) addCore(obj runtime.Object, src result.Source) bool {
 	case *corev1.Service:
 		spec := o.Spec
 		b.addBalancer(o)
-		b.snap.Services = append(b.snap.Services, Config[*corev1.ServiceSpec]{Meta: b.metaOf("Service", &o.ObjectMeta, src), Spec: &spec})
+		meta := b.metaOf("Service", &o.ObjectMeta, src)
+		if pool := inferencepool.PoolOf(o.Labels); pool != "" {
+			meta.Provenance = &Provenance{Manifest: OwnerRef{Kind: inferencepool.Kind, Name: pool}}
+		}
+		b.snap.Services = append(b.snap.Services, Config[*corev1.ServiceSpec]{Meta: meta, Spec: &spec})
 	case *corev1.Endpoints:
 		b.addEndpoints(o, src)
 	case *discoveryv1.EndpointSlice:

@@ -217,9 +217,11 @@ func (e *endpointSource) assignment() *endpointv3.ClusterLoadAssignment {
 	rows := e.View.Endpoints.Of(e.service.Host, e.service.Namespace)
 	// A ServiceEntry's endpoints belong to the config cluster, wherever their workloads run (MC-11).
 	skipEntries := e.proxy.Cluster != e.View.Cluster && (e.service.NodeLocal || e.clusterLocal(e.service))
+	mergesPorts := e.View.MergesPorts(e.service)
 	for i := range rows {
 		row := &rows[i]
-		if row.PortName != e.port.Name || !row.Labels.Include(e.labels) || skipEntries && row.ServicePort != 0 {
+		isForPort := mergesPorts || row.PortName == e.port.Name
+		if !isForPort || !row.Labels.Include(e.labels) || skipEntries && row.ServicePort != 0 {
 			continue
 		}
 		if row.Address != "" && row.Port != 0 && !envoy.IsAddress(row.Address) {

@@ -16,7 +16,9 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/predict/inference"
 	"github.com/mesh-audit/mesh-audit/internal/predict/xdsdigest"
+	"github.com/mesh-audit/mesh-audit/internal/shared/inferencepool"
 )
 
 // Outbound are all clusters that the proxies of a scope share, sorted
@@ -89,7 +91,12 @@ func (cb *clusterBuilder) serviceClusters(s *scope.Scope, svc *scope.Service, sh
 	}
 	rule := s.DestinationRule(svc.Service, cb.proxy)
 	var out []*result.Resource
-	for _, port := range svc.Ports {
+	for i, port := range svc.Ports {
+		if i > 0 && !sniDNAT && cb.View.MergesPorts(svc.Service) {
+			cb.Rec.Excluded(envoy.OutboundCluster(port.Number, "", svc.Host), result.Reason{Rule: "GWA-53", Object: svc.Ref,
+				Text: "the cluster of an InferencePool's first port has the endpoints of all its ports"})
+			continue
+		}
 		if port.Protocol == mesh.UDP {
 			cb.Rec.Excluded(envoy.OutboundCluster(port.Number, "", svc.Host), result.Reason{Rule: "CDS-3", Object: svc.Ref,
 				Text: "istiod creates no clusters for UDP ports"})
@@ -195,7 +202,11 @@ func (cb *clusterBuilder) portClusters(svc *mesh.Service, port mesh.Port, rule *
 	if !sniDNAT && cb.drains(svc) {
 		c.CommonLbConfig.OverrideHostStatus = drainingStatuses()
 	}
-	return append([]*clusterv3.Cluster{}, cb.applyRule(c, svc, port, rule, source, sniDNAT)...)
+	clusters := cb.applyRule(c, svc, port, rule, source, sniDNAT)
+	if !sniDNAT && cb.proxy.Kind == mesh.RouterProxy && inferencepool.HasSemantics(svc.Labels) {
+		inference.SetLoadBalancer(clusters[0], &cb.View.Behaviours.GatewayAPI)
+	}
+	return clusters
 }
 
 // applyRule applies the DestinationRule and what follows from the service, and

@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/audit/xds/cluster"
+	"github.com/mesh-audit/mesh-audit/internal/predict/inference"
 )
 
 // Class is where a listener stands (Istio pilot/pkg/networking/networking.go).
@@ -132,6 +133,9 @@ func (b *Builder) httpFilters(s *scope.Scope, p *mesh.Proxy, look *Lookups, o Ma
 	}
 	out = append(out, wasm.http(phaseStats)...)
 	out = append(out, wasm.http(phaseUnspecified)...)
+	if p.RoutesToPool() {
+		out = append(out, inference.Filter)
+	}
 	if o.Protocol == mesh.GRPCWeb {
 		out = append(out, envoy.GRPCWebFilter)
 	}

@@ -27,7 +27,8 @@ func run(args []string) error {
 	seed := fs.Int64("seed", 1, "the first seed")
 	count := fs.Int("n", 1, "how many seeds")
 	out := fs.String("o", "-", "folder for the meshes, - for standard output")
-	families := fs.String("families", "", "what to vary, separated by commas (\"all\"; default: the seed chooses): "+strings.Join(genmesh.Families, " "))
+	families := fs.String("families", "", "what to vary, separated by commas (\"all\"; default: the seed chooses): "+
+		strings.Join(slices.Concat(genmesh.Families, genmesh.OptionalFamilies), " "))
 	shape := fs.String("shape", "", "no random mesh, but this shape (\"all\"): "+strings.Join(genmesh.ShapeNames(), " "))
 	services := fs.Int("services", 40, "how many services, or policies, a shape has")
 	without := fs.String("without", "", "leave out the objects of an API `group`")

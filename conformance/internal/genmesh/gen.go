@@ -25,6 +25,9 @@ var Families = []string{
 	"outbound", "dns", "revisions", "flags", "topology", "proxies", "gatewayapi",
 }
 
+// OptionalFamilies are used only on request, so that each seed keeps its recorded mesh.
+var OptionalFamilies = []string{"pools", "compliance"}
+
 // companions are families that another one means nothing without.
 var companions = map[string][]string{
 	"exportto":  {"serviceentries", "virtualservices", "destinationrules"},
@@ -132,7 +135,9 @@ func (g *gen) build(seed int64) {
 		{"gateways", g.gatewayConfig}, {"virtualservices", g.virtualServices}, {"exportto", g.exportTo},
 		{"security", g.security}, {"telemetry", g.telemetry}, {"envoyfilters", g.envoyFilters},
 		{"discovery", g.discovery}, {"outbound", g.outbound}, {"dns", g.dns},
-		{"flags", g.flags}, {"topology", g.topology}, {"gatewayapi", g.gatewayAPI}, {"revisions", g.revisioned},
+		{"flags", g.flags}, {"topology", g.topology}, {"gatewayapi", g.gatewayAPI},
+		{"pools", func() { g.pools(seed) }}, {"compliance", func() { g.compliance(seed) }},
+		{"revisions", g.revisioned},
 	}
 	for _, s := range steps {
 		if g.families[s.family] {

@@ -212,6 +212,7 @@ func (b *builder) addEntry(g *reach.Group, target result.AccessTarget, arrives f
 		return false
 	}
 	e.describeConnection(g, arrives)
+	e.noteUnevaluatedPolicy(b.network, g, arrives)
 	key := entryKey{target: target, kind: e.ClientKind, tls: fmt.Sprint(e.TLS), withoutPolicy: e.WithoutPolicy}
 	switch g.Client.Kind {
 	case reach.GatewayClient: // one entry for all of its hosts

@@ -65,6 +65,22 @@ func lastTLS(p *dataplane.Path) result.TLS {
 	return result.TLS{Mode: plaintext, Application: len(f.TLS) > 0}
 }
 
+// noteUnevaluatedPolicy makes the access unknown if a virtual machine's AuthorizationPolicy decides it.
+func (e *entry) noteUnevaluatedPolicy(network *dataplane.Network, g *reach.Group, arrives func(*dataplane.Path) bool) {
+	for _, t := range g.Traces {
+		for i := range t.Paths[0] {
+			p := &t.Paths[0][i]
+			if policy := network.UnevaluatedPolicy(p); policy != nil && arrives(p) {
+				e.Access = result.AccessUnknown
+				e.DependsOn = cmp.Or(e.DependsOn, policy.Question())
+				e.WithoutPolicy = false
+				e.Policies = distinctRefs(append(e.Policies, policy.Policy))
+				return
+			}
+		}
+	}
+}
+
 // isAuthorized reports whether an AuthorizationPolicy is evaluated in a step.
 func isAuthorized(step *dataplane.Step) bool {
 	if step.Authorization != nil {

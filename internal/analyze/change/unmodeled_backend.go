@@ -14,11 +14,19 @@ func (*classifier) skipSameUnmodeledBackend(v *verdict) {
 	}
 }
 
-// takesSameUnmodeledRoute reports whether two paths end at one route whose backend is not modeled.
+// takesSameUnmodeledRoute reports whether the earlier path ends at a route whose backend is not modeled, and the later one takes it.
 // An edit of that route or of its backend is reported as a resource with an unknown effect.
 func takesSameUnmodeledRoute(before, after *dataplane.Path) bool {
 	route := unmodeledRouteOf(before)
-	return route != (proxyRoute{}) && route == unmodeledRouteOf(after)
+	if route == (proxyRoute{}) {
+		return false
+	}
+	for step := range after.Proxies() {
+		if taken := step.Envoy.At(calls.Route); taken != nil && route == (proxyRoute{workloadName(step.Flow.At), taken.Name}) {
+			return true
+		}
+	}
+	return false
 }
 
 type proxyRoute struct{ workload, route string }

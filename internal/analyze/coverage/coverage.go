@@ -55,6 +55,8 @@ var rules = []func(*Comparison){
 	(*Comparison).checkIngresses,
 	(*Comparison).checkProbedPorts,
 	(*Comparison).checkPodSecurity,
+	(*Comparison).checkVirtualMachines,
+	(*Comparison).checkProxylessClients,
 	(*Comparison).checkOnlyAssumedProxies,
 }
 

@@ -2,11 +2,12 @@ package coverage
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/inferencepool"
 )
 
 // checkUnknownPickers reports a gateway that might lose the endpoint picker of an InferencePool, if the input does not name the picker.
@@ -17,7 +18,8 @@ func (c *Comparison) checkUnknownPickers() {
 	}
 	for before, after := range c.workloadProxies {
 		for _, pool := range c.Head.Callouts().Pools(after.Proxy()) {
-			if pool.Picker == nil && c.losesClusterOf(pool.Ref.Namespace, before.Proxy(), after.Proxy()) {
+			mayExist := c.Head.Inventory().Object(keyOf(pool.Ref)).Presence != inventory.Absent
+			if pool.Picker == nil && mayExist && c.losesClusterOf(pool.Ref.Namespace, before.Proxy(), after.Proxy()) {
 				c.gaps.Block("unknown-endpoint-picker", pool.Route,
 					effect.Problem("gateway %s loses a cluster of namespace %s, which might be the endpoint picker of InferencePool %s.",
 						workloadName(after), pool.Ref.Namespace, pool.Ref.Name).
@@ -33,7 +35,8 @@ func (c *Comparison) checkUnknownPickers() {
 func (c *Comparison) losesClusterOf(namespace string, before, after *mesh.Proxy) bool {
 	startsFiltering := after.View.Flags.FilterGatewayClusterConfig && !before.View.Flags.FilterGatewayClusterConfig
 	return startsFiltering || slices.ContainsFunc(before.View.Services, func(svc *mesh.Service) bool {
-		return svc.Kubernetes && svc.Namespace == namespace && slices.ContainsFunc(svc.Ports, func(port mesh.Port) bool {
+		mayBePicker := svc.Kubernetes && svc.Namespace == namespace && inferencepool.PoolOf(svc.Labels) == ""
+		return mayBePicker && slices.ContainsFunc(svc.Ports, func(port mesh.Port) bool {
 			return c.Base.HasPortCluster(before, svc.Host, port.Number) && !c.Head.HasPortCluster(after, svc.Host, port.Number)
 		})
 	})
@@ -47,15 +50,22 @@ func (c *Comparison) checkDisabledBackends() {
 		if gap.Code != "unmodeled-backend" || slices.ContainsFunc(c.edits, func(in result.Input) bool { return in.Base == gap.Object }) {
 			continue
 		}
-		for j := range c.Head.Mesh.Idle {
-			idle := &c.Head.Mesh.Idle[j]
-			isSameBackend := keyOf(idle.Object) == keyOf(gap.Object) && idle.Field == gap.Field
-			if isSameBackend && idle.Fails != "" && !strings.HasPrefix(idle.Missing.Kind, "InferencePool") {
-				c.gaps.Block("disabled-backend", idle.Object,
-					effect.Problem("%s becomes invalid, and it might receive requests today.", idle.Field).
-						Explain("After the change, %s.", effect.Wording(idle.Text)).
-						Next("Check that no client uses this backend."))
-			}
+		fails := func(idle result.Idle) bool {
+			return keyOf(idle.Object) == keyOf(gap.Object) && idle.Field == gap.Field && idle.Fails != ""
+		}
+		j := slices.IndexFunc(c.Head.Mesh.Idle, fails)
+		if j < 0 {
+			continue
+		}
+		idle := &c.Head.Mesh.Idle[j]
+		wasMissing := !idle.Missing.IsZero() && slices.ContainsFunc(c.Base.Mesh.Idle, func(old result.Idle) bool {
+			return fails(old) && old.Missing == idle.Missing
+		})
+		if !wasMissing {
+			c.gaps.Block("disabled-backend", idle.Object,
+				effect.Problem("%s becomes invalid, and it might receive requests today.", idle.Field).
+					Explain("After the change, %s.", effect.Wording(idle.Text)).
+					Next("Check that no client uses this backend."))
 		}
 	}
 }

@@ -162,6 +162,12 @@ func (c *Callout) failureAt(b *calls.Branch, index int, request *calls.Call) *ca
 		const details = "jwt_authn_access_denied{Jwks_remote_fetch_is_failed}"
 		return &calls.Outcome{Fate: Rejected, Status: http.StatusUnauthorized, Cluster: c.Cluster, Details: details}
 	}
+	if c.IsPicker {
+		if !c.isPickerAt(b, index) {
+			return nil
+		}
+		return &c.filter.failure
+	}
 	f, _ := b.Steps[index].Message.(*hcmv3.HttpFilter)
 	namesCluster := f.GetConfigDiscovery() != nil || bytes.Contains(f.GetTypedConfig().GetValue(), []byte(c.Cluster))
 	overrides := func(s calls.Step) bool { // a route can disable the filter, or give it another service

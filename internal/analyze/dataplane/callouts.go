@@ -32,7 +32,7 @@ type Callout struct {
 	Dormant bool
 	// Traced is true if the requests that need the callout already follow it to its server.
 	Traced bool
-	// IsPicker is true for the endpoint picker of an InferencePool. The predicted routes do not refer to its cluster.
+	// IsPicker is true for the endpoint picker of an InferencePool. The routes to an alpha pool do not refer to its cluster.
 	IsPicker bool
 
 	direct Backend // set for google_grpc, which resolves a name instead of using a cluster; Cluster is then its target_uri

@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/shared/inferencepool"
 )
 
 // Inventory describes what the Network's own cluster lacks.
@@ -81,7 +82,7 @@ func (n *Network) hasUnmodeledBackend(view *mesh.View, route *calls.Step) (found
 			}
 			for j, to := range rule.GetRoute() {
 				object, field := vs.Destination("http", i, j)
-				if slices.ContainsFunc(n.Mesh.Gaps, func(g result.Gap) bool { return g.Object == object && g.Field == field }) {
+				if n.isUnmodeledBackend(object, field) {
 					found = true
 				} else if to.GetDestination().GetHost() == "" {
 					return false
@@ -90,6 +91,16 @@ func (n *Network) hasUnmodeledBackend(view *mesh.View, route *calls.Step) (found
 		}
 	}
 	return found
+}
+
+// isUnmodeledBackend is false for a pool that the change deletes, although the head alone does not prove that it is absent.
+func (n *Network) isUnmodeledBackend(route result.Ref, field string) bool {
+	for i := range n.Mesh.Idle {
+		if idle := &n.Mesh.Idle[i]; idle.Object == route && idle.Field == field && idle.Missing.Kind == inferencepool.Kind {
+			return n.Inventory().Object(inventory.KeyOf(idle.Missing)).Presence != inventory.Absent
+		}
+	}
+	return slices.ContainsFunc(n.Mesh.Gaps, func(g result.Gap) bool { return g.Object == route && g.Field == field })
 }
 
 // lacksNodeName reports whether a proxy receives no endpoints of a node-local Service because only one side has a node in the input.

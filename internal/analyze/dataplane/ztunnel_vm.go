@@ -31,8 +31,8 @@ func (n *Network) plaintextAtVM(f *Flow) Reason {
 	z := n.ztunnelState(ambientView(n.Mesh.Views))
 	entry := snapshot.Find(z.view.Home.Snapshot.WorkloadEntries, vm.Key())
 	authorizes := func(p *wds.Authorization) bool { return p.Source != nil && p.Source.Kind == "AuthorizationPolicy" }
-	switch mode, labeled := vm.Labels["security.istio.io/tlsMode"]; {
-	case mode != "istio" && (labeled || entry == nil || entry.Spec.GetServiceAccount() == ""): // Istio's GetTLSModeFromWorkloadEntry
+	switch {
+	case entry == nil || !mesh.HasSidecar(entry):
 		return ""
 	case z.view.MTLSMode(vm.Namespace, mesh.LabelsOf(vm.Labels), int(f.Destination.Port())) == mesh.MTLSStrict:
 		return PlaintextToStrictVM

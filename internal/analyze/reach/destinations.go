@@ -133,9 +133,13 @@ const (
 // meshDestinations returns the union of both meshes' destinations for clients inside the cluster.
 func (c *Comparison) meshDestinations(index *configIndex) []*Destination {
 	all := &catalog{byTarget: map[hostPort][]*Destination{}, byPort: map[int]*orderedSet{}, hosts: map[string]bool{}}
+	poolHosts := map[string]bool{} // only routes lead to them
 	for side, network := range c.Networks {
 		for _, svc := range network.Services() {
 			all.addService(side, network, svc)
+			if dataplane.IsPoolService(&svc.Meta) {
+				poolHosts[network.Host(svc)] = true
+			}
 		}
 		for _, view := range network.Mesh.Views {
 			for _, svc := range view.Services {
@@ -163,7 +167,9 @@ func (c *Comparison) meshDestinations(index *configIndex) []*Destination {
 		d.avoidNamedHosts(func(host string) bool { return all.hosts[host] })
 	}
 	c.catalog = all
-	return slices.DeleteFunc(all.list, func(d *Destination) bool { return dataplane.IsAgentPort(d.Request.Port) })
+	return slices.DeleteFunc(all.list, func(d *Destination) bool {
+		return dataplane.IsAgentPort(d.Request.Port) || poolHosts[d.Request.Host]
+	})
 }
 
 // DestinationsOf returns a destination for each port and protocol of the services that have a host.

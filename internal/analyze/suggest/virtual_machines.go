@@ -47,10 +47,7 @@ func (b *baseline) virtualMachines() (proxies []*mesh.Proxy) {
 		add(&group.Meta, group.Spec.GetTemplate(), group.Spec.GetMetadata().GetLabels())
 	}
 	for i := range config.WorkloadEntries {
-		// istiod assumes a proxy if the entry has a service account or this label (pilot/pkg/serviceregistry/serviceentry/conversion.go).
-		const tlsMode = "security.istio.io/tlsMode"
-		entry := &config.WorkloadEntries[i]
-		if entry.Spec.GetServiceAccount() != "" || entry.Spec.GetLabels()[tlsMode] == "istio" || entry.Labels[tlsMode] == "istio" {
+		if entry := &config.WorkloadEntries[i]; mesh.HasSidecar(entry) {
 			add(&entry.Meta, entry.Spec, entry.Labels)
 		}
 	}

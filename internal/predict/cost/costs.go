@@ -36,6 +36,7 @@ func (l *Ledger) Costs(a *result.Audit, m *mesh.Mesh) *result.Costs {
 	var accounts []*account
 	for _, owner := range l.accounts {
 		if owner.object.Kind != "" {
+			owner.object = m.Editable(owner.object)
 			accounts = append(accounts, owner)
 		} else if owner.total != 0 {
 			out.Other[owner.object.Name] = owner.total
