@@ -86,6 +86,16 @@ func describePod(client *reach.Client) result.Caller {
 	return result.Caller{Namespace: pod.Namespace, Name: pod.Name, Workload: pod.Workload(), Kind: pod.Proxy().Kind.String()}
 }
 
+// missingCallout returns the callout for whose missing cluster a proxy rejects the request, or nil.
+func missingCallout(steps []*dataplane.Step) *dataplane.Callout {
+	for _, step := range steps {
+		if step.Callout != nil {
+			return step.Callout
+		}
+	}
+	return nil
+}
+
 func describeOutcome(s *reach.Summary) result.Outcome {
 	o := &s.Worst.Outcome
 	outcome := result.Outcome{
@@ -111,6 +121,9 @@ func describeOutcome(s *reach.Summary) result.Outcome {
 		outcome.Text = deliveryText(r, o, outcome.AnsweredBy)
 	} else if outcome.Text = problemText(o); outcome.Share < 1-reach.Epsilon {
 		outcome.Text += " for " + percent(outcome.Share) + " of requests"
+	}
+	if missing := missingCallout(s.Worst.Steps); missing != nil && o.Reason == dataplane.CalloutFailed {
+		outcome.Text += " (no cluster for the " + missing.String() + ", so " + string(missing.Effect) + ")"
 	}
 	if r.Callout != nil && o.Reason == dataplane.NoCluster {
 		outcome.Text += " (no cluster)"
