@@ -78,6 +78,7 @@ type Flags struct {
 	IngressWaypointRouting bool   // ENABLE_INGRESS_WAYPOINT_ROUTING
 	AmbientMultiNetwork    bool   // AMBIENT_ENABLE_MULTI_NETWORK
 	WaypointMultiNetwork   bool   // AMBIENT_ENABLE_MULTI_NETWORK_WAYPOINT
+	IngressMultiNetwork    bool   // AMBIENT_ENABLE_MULTI_NETWORK_INGRESS
 	AmbientBaggage         bool   // AMBIENT_ENABLE_BAGGAGE
 	AmbientDryRun          bool   // AMBIENT_ENABLE_DRY_RUN_AUTHORIZATION_POLICY
 	HBONEStreamWindow      uint32 // PILOT_HBONE_INITIAL_STREAM_WINDOW_SIZE

@@ -125,6 +125,7 @@ var flags = []flag{
 	ambientFlag("PILOT_AUTO_ALLOW_WAYPOINT_POLICY", "false", func(f *Flags) *bool { return &f.AutoAllowWaypoint }),
 	ambientFlag("ENABLE_INGRESS_WAYPOINT_ROUTING", "true", func(f *Flags) *bool { return &f.IngressWaypointRouting }),
 	born(25, ambientFlag("AMBIENT_ENABLE_MULTI_NETWORK", "false", func(f *Flags) *bool { return &f.AmbientMultiNetwork })),
+	born(29, ambientFlag("AMBIENT_ENABLE_MULTI_NETWORK_INGRESS", "false", func(f *Flags) *bool { return &f.IngressMultiNetwork })),
 	born(29, ambientFlag("AMBIENT_ENABLE_BAGGAGE", "false", func(f *Flags) *bool { return &f.AmbientBaggage })),
 	born(29, ambientFlag("AMBIENT_ENABLE_DRY_RUN_AUTHORIZATION_POLICY", "false", func(f *Flags) *bool { return &f.AmbientDryRun })),
 	born(28, requiresAmbient(uintFlag("PILOT_HBONE_INITIAL_STREAM_WINDOW_SIZE", always("0"),
