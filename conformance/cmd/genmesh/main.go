@@ -63,7 +63,9 @@ func run(args []string) error {
 	}
 	for s := *seed; s < *seed+int64(*count); s++ {
 		meshes := []*genmesh.Mesh{generate(s, chosen(*families))}
-		if *clusters {
+		if *clusters && *ambient {
+			meshes = genmesh.GenerateAmbientClusters(s, chosen(*families))
+		} else if *clusters {
 			meshes = genmesh.GenerateClusters(s, chosen(*families))
 		}
 		for _, m := range meshes {

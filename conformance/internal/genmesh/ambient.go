@@ -26,16 +26,19 @@ var ambientFlags = map[string]string{
 
 // GenerateAmbient is like Generate, but migrates part of the mesh to ambient mode.
 func GenerateAmbient(seed int64, families []string) *Mesh {
-	m := generate(seed, families, func(g *gen) {
-		g.ambient = true
-		for _, family := range []string{"serviceentries", "destinationrules", "virtualservices", "security", "telemetry", "services"} {
-			if families == nil && g.chance(35) {
-				g.families[family] = true
-			}
-		}
-	})
+	m := generate(seed, families, func(g *gen) { g.planAmbient(families == nil) })
 	m.Name = "ambient-" + m.Name
 	return m
+}
+
+// planAmbient turns on ambient mode. If the seed chooses the families, it adds some that affect waypoints.
+func (g *gen) planAmbient(addFamilies bool) {
+	g.ambient = true
+	for _, family := range []string{"serviceentries", "destinationrules", "virtualservices", "security", "telemetry", "services"} {
+		if addFamilies && g.chance(35) {
+			g.families[family] = true
+		}
+	}
 }
 
 // enableAmbient installs ambient mode in a finished sidecar mesh.

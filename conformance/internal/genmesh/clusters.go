@@ -43,14 +43,19 @@ func GenerateClusters(seed int64, families []string) []*Mesh {
 	g.addEastWestGateway()
 	g.addClusterLocal()
 	g.addClusterRules(clusters)
+	return clusterMeshes(base, "clusters", clusters, (*cluster).objects)
+}
+
+// clusterMeshes returns the input of each cluster, in a directory that is named after the family and the seed.
+func clusterMeshes(base *Mesh, family string, clusters []*cluster, objects func(*cluster) []M) []*Mesh {
 	var out []*Mesh
 	for _, c := range clusters {
 		file := "remote-" + c.id
 		if c.index == 0 {
 			file = "local"
 		}
-		name := strings.Replace(base.Name, "seed", "clusters", 1) + "/" + file
-		out = append(out, &Mesh{Name: name, Families: base.Families, Objects: c.objects()})
+		name := strings.Replace(base.Name, "seed", family, 1) + "/" + file
+		out = append(out, &Mesh{Name: name, Families: base.Families, Objects: objects(c)})
 	}
 	return out
 }

@@ -218,7 +218,7 @@ func (c *cluster) controlPlane() []M {
 	g := *c.gen
 	g.out, g.mesh, g.istiodEnv = nil, maps.Clone(g.mesh), maps.Clone(g.istiodEnv)
 	g.istiodEnv["CLUSTER_ID"] = c.id
-	if c.primary && c.chance(20) {
+	if c.primary && !c.ambient && c.chance(20) {
 		g.mesh["trustDomain"], g.mesh["trustDomainAliases"] = c.id+".example", pick(c.gen, L{}, L{"cluster.local"})
 	}
 	if c.primary {
