@@ -21,7 +21,7 @@ type connection struct {
 // inspect runs the listener filters: without them a connection is raw bytes
 // (Envoy source/extensions/filters/listener/tls_inspector and http_inspector).
 func (l *listener) inspect(c *Call) connection {
-	seen := connection{source: c.Source, destination: c.Destination, transport: "raw_buffer", state: c.State}
+	seen := connection{source: c.Source, destination: c.Destination, transport: "raw_buffer", state: c.filterState()}
 	port := c.Destination.Port()
 	switch {
 	case c.ProxyHeader != nil && l.proxyProtocol(port) == nil: // the inspectors see only that header

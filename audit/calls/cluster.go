@@ -54,6 +54,10 @@ type Endpoint struct {
 	Tunnel netip.AddrPort
 	// ProxyProtocol reports that the connection starts with a PROXY protocol header.
 	ProxyProtocol bool
+	// Authority is that of a tunnel between networks; see Tunnel.
+	Authority string
+	// Forwarded reports that an east-west gateway passes its client's inner tunnel on, instead of opening a tunnel.
+	Forwarded bool
 }
 
 // transport is a decoded transport socket.

@@ -85,7 +85,7 @@ func (l *listener) candidates(c *Call, exact bool) []*chain {
 		return nil
 	}
 	if c.Tunnel != nil && l.message.GetFilterChainMatcher() != nil {
-		return l.chainsForAddress(c.Destination)
+		return l.chainsForTunnel(c)
 	}
 	byPort, to := criteria[0], connection{destination: c.Destination}
 	chains := best(l.chains, func(m *listenerv3.FilterChainMatch) int { return byPort(m, to) })

@@ -15,16 +15,22 @@ const HBONEPort = 15008
 
 // Names that connect the parts of istiod's HBONE configuration (Istio pilot/pkg/networking/core/waypoint.go).
 const (
-	originateListener       = "connect_originate"
-	doubleOriginateListener = "inner_connect_originate"
-	originalDstMetadata     = "envoy.filters.listener.original_dst"
-	peerPrincipalState      = "io.istio.peer_principal"
+	originateListener   = "connect_originate"
+	originalDstMetadata = "envoy.filters.listener.original_dst"
+	peerPrincipalState  = "io.istio.peer_principal"
 )
 
 // Tunnel is the HBONE connection that carries a call. The other fields of the call describe the inner connection.
 type Tunnel struct {
 	Address  netip.AddrPort // of the destination pod, or of its waypoint
 	Identity string         // SPIFFE ID of the client
+
+	// Authority is the HOST:PORT of a Service. A tunnel between networks asks for it instead of the call's destination address.
+	Authority string
+	// Outer reports that Address is that of an east-west gateway, which passes an inner tunnel on (double HBONE).
+	Outer bool
+	// Sender is the header x-istio-source of the outer tunnel. ztunnel sends none.
+	Sender string
 }
 
 // NextHop returns the address that the network sees: the end of the tunnel, if there is one.
@@ -42,7 +48,8 @@ func (e *Endpoint) NextHop() netip.AddrPort { return cmp.Or(e.Tunnel, e.Address)
 func (c *Call) connectRequest() Call {
 	return Call{
 		Via: Direct, Source: c.Source, Destination: c.Tunnel.Address, Protocol: HTTP2, Method: http.MethodConnect,
-		Authority: c.Destination.String(), TLS: []TLS{{ALPN: []string{"h2"}, Certificate: true, Identity: c.Tunnel.Identity}},
+		Authority: cmp.Or(c.Tunnel.Authority, c.Destination.String()),
+		TLS:       []TLS{{ALPN: []string{"h2"}, Certificate: true, Identity: c.Tunnel.Identity}},
 	}
 }
 
@@ -87,11 +94,11 @@ func (a *Analyzer) surveyTunnel(p *Proxy, c *Call) (s Survey, inner *listener) {
 	return s, inner
 }
 
-// chainsForAddress returns the filter chains that a waypoint's matcher can select for a destination. Apart from the
-// destination, istiod matches only on the detected protocol.
-func (l *listener) chainsForAddress(destination netip.AddrPort) (chains []*chain) {
+// chainsForTunnel returns the filter chains that a waypoint's matcher can select for a call. Apart from the
+// destination and the tunnel, istiod matches only on the detected protocol.
+func (l *listener) chainsForTunnel(c *Call) (chains []*chain) {
 	for _, protocol := range []Protocol{TCP, HTTP1, HTTP2} {
-		chosen, _, _ := l.choose(l.inspect(&Call{Destination: destination, Protocol: protocol}))
+		chosen, _, _ := l.choose(l.inspect(&Call{Destination: c.Destination, Tunnel: c.Tunnel, Protocol: protocol}))
 		if chosen != nil && !slices.Contains(chains, chosen) {
 			chains = append(chains, chosen)
 		}
@@ -106,7 +113,7 @@ func (a *Analyzer) TunnelTargets(p *Proxy, c *Call) (clusters []string) {
 	if inner == nil {
 		return nil
 	}
-	for _, candidate := range inner.chainsForAddress(c.Destination) {
+	for _, candidate := range inner.chainsForTunnel(c) {
 		chain := a.chain(candidate.message)
 		if clusters = append(clusters, chain.clusters...); chain.manager == nil {
 			continue
@@ -122,20 +129,24 @@ func (a *Analyzer) TunnelTargets(p *Proxy, c *Call) (clusters []string) {
 func internalEndpoint(e *endpointv3.LbEndpoint, listener string) Endpoint {
 	fields := e.GetMetadata().GetFilterMetadata()[originalDstMetadata].GetFields()
 	target, err := netip.ParseAddrPort(fields["local"].GetStringValue())
-	if err != nil || listener != originateListener {
+	if err == nil && listener == doubleOriginateListener {
+		return gatewayEndpoint(e, target)
+	}
+	if err != nil || listener != originateListener && listener != forwardListener {
 		return Endpoint{Message: e, Name: listener}
 	}
 	waypoint, _ := netip.ParseAddrPort(fields["waypoint"].GetStringValue()) // optional
-	return Endpoint{Message: e, Address: target, Tunnel: netip.AddrPortFrom(cmp.Or(waypoint, target).Addr(), HBONEPort)}
+	tunnel := netip.AddrPortFrom(cmp.Or(waypoint, target).Addr(), HBONEPort)
+	return Endpoint{Message: e, Address: target, Tunnel: tunnel, Forwarded: listener == forwardListener}
 }
 
 // discoverTunnels handles the HBONE endpoints that do not name their destination.
 func (c *cluster) discoverTunnels() {
 	for i := range c.endpoints {
-		switch c.endpoints[i].Name {
-		case doubleOriginateListener:
-			c.problem = "an ambient east-west gateway"
-		case originateListener: // a waypoint forwards to the pod that the client addressed
+		switch e := &c.endpoints[i]; {
+		case e.Forwarded:
+			c.perCall = c.forwardedEndpoints
+		case e.Name == originateListener: // a waypoint forwards to the pod that the client addressed
 			c.perCall = func(received *Call, _ string) []Endpoint {
 				return []Endpoint{{Address: received.Destination, Tunnel: netip.AddrPortFrom(received.Destination.Addr(), HBONEPort)}}
 			}

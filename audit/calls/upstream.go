@@ -36,8 +36,9 @@ func (u *Upstream) Call(to Endpoint, source netip.AddrPort, identity string) Cal
 	if c.FromProxy = true; to.ProxyProtocol {
 		c.ProxyHeader = &ProxyHeader{u.client}
 	}
-	if c.Tunnel = nil; to.Tunnel.IsValid() {
-		c.Tunnel = &Tunnel{to.Tunnel, identity}
+	c.Tunnel = to.OpenTunnel(identity)
+	if to.Forwarded && u.Request.Tunnel != nil {
+		c.Tunnel.Identity = u.Request.Tunnel.Identity
 	}
 	if to.TLS != nil {
 		c.TLS = append([]TLS{u.clientTLS(to.TLS, identity)}, c.TLS...)

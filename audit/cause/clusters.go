@@ -43,6 +43,9 @@ func (f *Finder) excludedClusters(p *mesh.Proxy, svc *mesh.Service, port int) (o
 	if len(rows) == 0 {
 		return out
 	}
+	if causes := f.notShared(p, svc, rows); len(causes) > 0 {
+		return append(out, causes...)
+	}
 	onService := func(format string) []result.Cause {
 		return append(out, result.Cause{Object: svc.Ref, Word: NoEndpoint, Text: fmt.Sprintf(format, rows[0].Cluster)})
 	}

@@ -52,6 +52,8 @@ func (f *meshFacts) readAmbient(r *load.Result, o snapshot.Overrides) {
 		if d, ok := obj.Obj.(*appsv1.Deployment); ok && snapshot.DiscoveryContainer(d) != nil {
 			pilot := snapshot.DiscoveryContainer(d)
 			enabled, _ := strconv.ParseBool(environment(pilot)[ambientVariable]) // istiod treats an invalid value as false
+			multiNetwork, _ := strconv.ParseBool(environment(pilot)[multiNetworkVariable])
+			f.multiNetwork = f.multiNetwork || multiNetwork
 			installed, f.ambient, f.domain = true, f.ambient || enabled, snapshot.ClusterDomainOf(pilot.Args)
 		}
 	}
@@ -60,6 +62,10 @@ func (f *meshFacts) readAmbient(r *load.Result, o snapshot.Overrides) {
 	} else if !installed {
 		f.ambient = UsesAmbient(r)
 	}
+	if enabled, err := strconv.ParseBool(o.Env[multiNetworkVariable]); err == nil {
+		f.multiNetwork = enabled
+	}
+	f.multiNetwork = f.multiNetwork && f.ambient
 	if f.ambient && !installed {
 		f.defaults = &meshconfig.ProxyConfig{ProxyMetadata: map[string]string{hboneVariable: "true"}}
 	}

@@ -36,9 +36,10 @@ type meshFacts struct {
 	gateways     gatewayapi.Flags
 	deploys      gatewayapi.DeployOptions
 
-	ambient bool   // PILOT_ENABLE_AMBIENT
-	domain  string // DNS suffix of Services
-	cni     cniSettings
+	ambient      bool   // PILOT_ENABLE_AMBIENT
+	multiNetwork bool   // AMBIENT_ENABLE_MULTI_NETWORK
+	domain       string // DNS suffix of Services
+	cni          cniSettings
 
 	injectByDefault bool                           // sidecarInjectorWebhook.enableNamespacesByDefault
 	injectOnRequest bool                           // see injectsOnlyOnRequest

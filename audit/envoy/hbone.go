@@ -14,6 +14,7 @@ const (
 	ConnectOriginate      = "connect_originate"       // opens tunnels
 	InnerConnectOriginate = "inner_connect_originate" // opens the inner tunnel to another network
 	OuterConnectOriginate = "outer_connect_originate" // opens the outer tunnel, to that network's gateway
+	ForwardInnerConnect   = "forward_inner_connect"   // passes the inner tunnel from an east-west gateway to a pod
 	EncapCluster          = "encap"                   // sends a waypoint's traffic for a pod address to ConnectOriginate
 )
 
@@ -22,6 +23,12 @@ const InboundVIP = "inbound-vip"
 
 // PeerPrincipalState is the filter state key under which ConnectTerminate stores the client's identity.
 const PeerPrincipalState = "io.istio.peer_principal"
+
+// Filter state keys under which ConnectTerminate stores the target of a tunnel, and the kind of proxy that opened it.
+const (
+	AuthorityState = "io.istio.connect_authority"
+	SourceState    = "io.istio.source"
+)
 
 // WaypointCluster names a waypoint's cluster for one of its own services (WP-8).
 func WaypointCluster(port int, http bool, subset, host string) string {

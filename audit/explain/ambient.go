@@ -39,6 +39,9 @@ func (x *explainer) path(e *follow.End) (out []result.Hop) {
 func ztunnelHop(pod *dataplane.Pod, step string) result.Hop {
 	view := pod.Proxy().View
 	hop := result.Hop{Proxy: view.Namespace + "/ztunnel", Kind: result.Ztunnel, Step: step}
+	if view.SharesGlobalServices() {
+		hop.Cluster = pod.Proxy().ClusterName()
+	}
 	for _, z := range view.Ztunnels {
 		if z.Node == pod.Node || len(view.Ztunnels) == 1 {
 			hop.Proxy = z.Namespace + "/" + z.Name
@@ -57,10 +60,12 @@ func ztunnelRouteHops(step *dataplane.Step, sent *dataplane.Flow) (out []result.
 	}
 	hop := ztunnelHop(step.Flow.At, "workload")
 	switch {
-	case len(route.Endpoints) == 0:
+	case len(route.Endpoints) == 0 || step.Outcome.Reason == dataplane.ZtunnelInOtherNetwork:
 		hop.Text, hop.Missing = "none", true
 	case step.Outcome.Reason == dataplane.Passthrough:
 		hop.Text = "none (passthrough)"
+	case sent.Endpoint.IsGateway():
+		hop.Name = "east-west gateway " + sent.NextHop().String()
 	case sent.At != nil:
 		hop.Name = nameOf(sent.At.Proxy())
 	default:
@@ -94,13 +99,17 @@ func (x *explainer) clientIdentity(e *follow.End) []result.Cause {
 	if f.Tunnel == nil {
 		return x.withoutHBONE(e)
 	}
-	if !f.From.IsWaypoint() {
+	opener := f.From
+	if opener.IsAmbientGateway() { // it only passes the tunnel on
+		opener = f.Origin.Flow.From
+	}
+	if !opener.IsWaypoint() {
 		return nil
 	}
 	c := result.Cause{Text: "the destination pods see the waypoint's identity instead of the client's, " +
 		"so their policies must allow the waypoint. To authorize the original client, attach a policy to the Service with targetRefs"}
 	c.Word = result.CauseWaypointIdentity
-	if w := f.From.Proxy().View.WaypointRunBy(&f.From.Meta); w != nil {
+	if w := opener.Proxy().View.WaypointRunBy(&opener.Meta); w != nil {
 		c.Object = w.Ref()
 	}
 	return []result.Cause{c}
@@ -145,7 +154,7 @@ func (x *explainer) ambientNotes(e *follow.End) (out []result.Cause) {
 	svc := cmp.Or(e.Path.BackendService(), x.causes.Service(x.caller, x.host))
 	first := stepOf(e, dataplane.Ztunnel)
 	usesWaypoint := first != nil && first.Route.Waypoint != nil ||
-		slices.ContainsFunc(e.Path.Steps, func(s *dataplane.Step) bool { return s.Flow.At.IsWaypoint() })
+		slices.ContainsFunc(e.Path.Steps, func(s *dataplane.Step) bool { return s.Flow.At.IsWaypoint() && !s.Flow.EastWest })
 	if svc == nil || usesWaypoint || x.caller.View.Ambient == nil {
 		return append(out, x.routesIgnoredByWaypoint(e)...)
 	}
@@ -200,7 +209,11 @@ func describeTunnel(c *result.HopConnection, e *follow.End, round int, endpoint 
 	if c.TLS.Mode == "DISABLE" { // otherwise, the proxy also originates TLS inside the tunnel
 		c.TLS.Mode, c.TLS.TrustRoots, c.TLS.ClientCertificate = "ISTIO_MUTUAL", secretSource("ROOTCA"), e.Rounds[round].Proxy.Identity()
 	}
-	if round+1 < len(e.Rounds) && e.Rounds[round+1].Proxy.Kind == mesh.WaypointProxy {
-		c.To = nameOf(e.Rounds[round+1].Proxy)
+	next := round + 1
+	if next < len(e.Rounds) && passesTLS(e, next) {
+		next++
+	}
+	if next < len(e.Rounds) && e.Rounds[next].Proxy.Kind == mesh.WaypointProxy {
+		c.To = nameOf(e.Rounds[next].Proxy)
 	}
 }

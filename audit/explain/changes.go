@@ -65,7 +65,8 @@ func Failures(head *mesh.Mesh, audit *result.Audit, changes []result.CallChange)
 		}
 		// diff infers some failures that a single trace does not show.
 		worst := follow.Worst(ends)
-		gatewayRemoved := c.After.Reason == dataplane.NoNetworkGateway && worst.Path.Outcome.Reason == dataplane.NetworkGatewayUnknown
+		lacksGateway := c.After.Reason == dataplane.NoNetworkGateway || c.After.Reason == dataplane.NoHealthyUpstream
+		gatewayRemoved := lacksGateway && worst.Path.Outcome.Reason == dataplane.NetworkGatewayUnknown
 		if !x.outcome(ends).Outcome.Works && worst.Path.Outcome.Reason == c.After.Reason || gatewayRemoved {
 			c.Why = x.why(&worst)
 		}

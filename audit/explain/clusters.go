@@ -17,6 +17,9 @@ import (
 
 // notExposedAcrossNetworks explains why an east-west gateway has no filter chain for the SNI that a client sends.
 func (x *explainer) notExposedAcrossNetworks(r *follow.Round, host string) (out []result.Cause) {
+	if r.Proxy.IsAmbientGateway() && r.Call.Tunnel != nil {
+		return x.notGlobalAtGateway(r)
+	}
 	for _, g := range r.Proxy.View.Gateways {
 		for i, server := range g.Spec.GetServers() {
 			if server.GetTls().GetMode() != networking.ServerTLSSettings_AUTO_PASSTHROUGH || !x.selectsGateway(g, r.Proxy) {

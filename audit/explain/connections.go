@@ -47,7 +47,9 @@ func (x *explainer) connections(e *follow.End) (out []result.HopConnection) {
 // endpointOf returns the endpoint that the proxy of a round connects to. Automatic mTLS differs between the endpoints of a cluster.
 func endpointOf(e *follow.End, round int) calls.Endpoint {
 	for _, step := range e.Path.Steps {
-		if f := step.Flow; f.EastWest && f.Origin != nil && f.Origin.Envoy.Upstream == e.Rounds[round].Branch.Upstream {
+		f := step.Flow
+		fromZtunnel := f.Origin == nil && round == 0 && f.AtAmbientGateway()
+		if fromZtunnel || f.EastWest && f.Origin != nil && f.Origin.Envoy.Upstream == e.Rounds[round].Branch.Upstream {
 			return *f.Endpoint
 		}
 	}

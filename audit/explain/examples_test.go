@@ -382,4 +382,42 @@ var examples = map[dataplane.Reason]example{
 	dataplane.NetworkGatewayDown: {
 		mesh: east + cartService, west: west + edited(eastWest, "replicas: 1", "replicas: 0"), request: webToCart, blames: "Service eastwest",
 	},
+	dataplane.WrongRemoteIdentity: {
+		mesh:    ambientCluster("east") + meshtest.Workload{Name: "shop/web"}.String() + meshtest.Labeled(cartService, globalLabel),
+		west:    ambientWest + meshtest.Labeled(cartService, globalLabel, meshtest.UseWaypoint) + meshtest.Waypoint("shop/waypoint"),
+		request: webToCart, blames: "Service cart",
+	},
+	dataplane.ZtunnelInOtherNetwork: {
+		mesh: edited(ambientCluster("east"), "name: istiod",
+			"name: istiod, labels: {istio.io/rev: default}, annotations: {"+snapshot.NetworkAnnotation+": other}") +
+			meshtest.Workload{Name: "shop/web"}.String() + meshtest.Labeled(cartService, globalLabel),
+		west:    ambientWest + meshtest.Labeled(cartService, globalLabel),
+		request: webToCart, blames: "Namespace istio-system",
+	},
+	dataplane.RemotePodOutsideMesh: {
+		mesh:    ambientCluster("east") + meshtest.Workload{Name: "shop/web"}.String() + meshtest.Labeled(cartService, globalLabel),
+		west:    edited(ambientWest, meshtest.Ambient, "team: shop") + meshtest.Labeled(cartService, globalLabel),
+		request: webToCart, blames: "Deployment cart",
+	},
 }
+
+const globalLabel = `istio.io/global: "true"`
+
+// ambientCluster is like cluster, for ambient mode across networks.
+func ambientCluster(name string) string {
+	return meshtest.Namespace("istio-system", "topology.istio.io/network: "+name) + meshtest.Namespace("shop", meshtest.Ambient) +
+		istiod("{name: CLUSTER_ID, value: "+name+"}, {name: PILOT_ENABLE_AMBIENT, value: 'true'}, "+
+			"{name: AMBIENT_ENABLE_MULTI_NETWORK, value: 'true'}") +
+		meshtest.MeshConfig("serviceScopeConfigs: [{scope: GLOBAL, servicesSelector: {matchLabels: {"+globalLabel+"}}}]")
+}
+
+var ambientWest = ambientCluster("west") + meshtest.Workload{Name: "shop/cart"}.String() + `
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: Gateway
+metadata: {name: eastwest, namespace: istio-system, labels: {topology.istio.io/network: west}}
+spec:
+  gatewayClassName: istio-east-west
+  listeners: [{name: mesh, port: 15008, protocol: HBONE, tls: {mode: Terminate, options: {gateway.istio.io/tls-terminate-mode: ISTIO_MUTUAL}}}]
+status: {addresses: [{type: IPAddress, value: 192.0.2.2}]}
+`

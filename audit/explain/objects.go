@@ -31,7 +31,9 @@ func (x *explainer) hops(r *follow.Round) []result.Hop {
 		h.Missing, h.Allowed = s.Message == nil, s.Allowed
 		switch s.Stage {
 		case calls.Listener:
-			h.Object = x.because(r.Proxy, "lds", s.Name)
+			if !r.Proxy.IsAmbientGateway() { // its listeners serve every global Service
+				h.Object = x.because(r.Proxy, "lds", s.Name)
+			}
 		case calls.Chain:
 			h.Object, _ = x.chainObject(r)
 		case calls.Routes:

@@ -1,10 +1,12 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/cause"
+	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 )
@@ -44,6 +46,10 @@ func virtualMachineCauses(t *traced) []result.Cause {
 }
 
 func missingClustersCauses(t *traced) []result.Cause {
+	if t.step.Route != nil {
+		global := result.Cause{Object: t.step.Object, Text: "this Service is global, and has no ready pods in this cluster"}
+		return []result.Cause{global, *t.last.Proxy.View.MissingClusters}
+	}
 	return append(t.causes.NoEndpoints(t.last.Proxy, t.response().Cluster), *t.last.Proxy.View.MissingClusters)
 }
 
@@ -52,12 +58,16 @@ func otherClusterText(t *traced) string {
 }
 
 func otherClusterCauses(t *traced) []result.Cause {
+	if t.step.Flow.At.UsesZtunnelDNS() {
+		return []result.Cause{{Object: t.step.Object, Text: "ztunnel resolves another cluster's Service only if it is global and in the " +
+			"same network. Create this Service in " + t.caller.ClusterName() + " too, and make it global in both clusters"}}
+	}
 	return []result.Cause{{Object: t.step.Object, Text: "Kubernetes DNS resolves only the Services of its own cluster. " +
 		"Create this Service in " + t.caller.ClusterName() + ", or enable DNS proxying"}}
 }
 
 func gatewayDownText(t *traced) string {
-	return "cannot connect to the east-west gateway on the way to " + t.end.Path.Backend().Host
+	return "cannot connect to the east-west gateway on the way to " + cmp.Or(t.end.Path.Backend().Host, t.host)
 }
 
 func gatewayDownCauses(t *traced) []result.Cause {
@@ -66,7 +76,12 @@ func gatewayDownCauses(t *traced) []result.Cause {
 
 func unconnectedCauses(t *traced) []result.Cause {
 	steps := t.end.Path.Steps
-	step := steps[slices.IndexFunc(steps, func(s *dataplane.Step) bool { return s.Unconnected != nil })]
+	i := slices.IndexFunc(steps, func(s *dataplane.Step) bool { return s.Unconnected != nil })
+	if i < 0 { // in ambient mode, istiod withholds the endpoints
+		backend := t.end.Path.Backend()
+		return t.causes.NoEndpoints(t.last.Proxy, envoy.OutboundCluster(backend.Port, "", backend.Host))
+	}
+	step := steps[i]
 	if c, found := t.ways.Network().UnaddressedGateways()[step.Unconnected.Network()]; found {
 		return []result.Cause{c}
 	}
@@ -78,6 +93,9 @@ func unconnectedCauses(t *traced) []result.Cause {
 
 // notExposedText describes an east-west gateway that has no listener or filter chain for a service.
 func notExposedText(t *traced) string {
+	if t.step.Flow.AtAmbientGateway() {
+		return "the east-west gateway " + t.at() + " does not expose " + t.step.Flow.Tunnel.Authority
+	}
 	backend := t.end.Path.Backend()
 	exposed := backend.Host
 	if backend.Subset != "" {

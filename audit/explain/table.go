@@ -123,5 +123,8 @@ func init() {
 		dataplane.NoNetworkGateway:      {text: message, causes: unconnectedCauses, mistake: true},
 		dataplane.NetworkGatewayUnknown: {text: dependsOn, causes: unconnectedCauses},
 		dataplane.NetworkGatewayDown:    {text: gatewayDownText, causes: gatewayDownCauses, mistake: true},
+		dataplane.WrongRemoteIdentity:   {text: remoteIdentityText, causes: remoteIdentityCauses, mistake: true},
+		dataplane.ZtunnelInOtherNetwork: {text: message, causes: ztunnelNetworkCauses},
+		dataplane.RemotePodOutsideMesh:  {text: message, causes: remotePodCauses, mistake: true},
 	}
 }

@@ -144,7 +144,7 @@ func roundsOf(p *dataplane.Path) (rounds []Round) {
 		case step.Bypassed && step.Hop == dataplane.OutboundCapture:
 			direct := &calls.Upstream{Request: step.Flow.Call, Endpoints: []calls.Endpoint{{Address: step.Flow.Destination}}}
 			add(step, calls.Branch{Share: 1, Outcome: calls.Outcome{Fate: calls.PassedOn, Details: NotRedirected}, Upstream: direct})
-		case step.Bypassed, step.Outcome.Reason == dataplane.WrongServerIdentity:
+		case step.Bypassed, step.Outcome.Reason == dataplane.WrongServerIdentity, step.Crossing != nil:
 			add(step, calls.Branch{Share: 1, Outcome: calls.Outcome{Fate: calls.Answered, Details: NotRedirected}})
 		}
 	}

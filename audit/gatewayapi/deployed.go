@@ -28,6 +28,7 @@ type DeployOptions struct {
 	Copies     bool // PILOT_ENABLE_GATEWAY_API_COPY_LABELS_ANNOTATIONS
 	ClassLabel bool // from 1.28 on what is made is labelled with the class
 	Waypoint   bool // the Gateway is a waypoint (WP-14; the chart's waypoint.yaml)
+	EastWest   bool // the Gateway is an ambient east-west gateway, which has the same template (AMC-11)
 }
 
 // Deployed is the Deployment and the Service that istiod makes for a managed Gateway
@@ -38,6 +39,10 @@ func Deployed(g *gw.Gateway, sets []*gw.ListenerSet, o DeployOptions) (*appsv1.D
 	defaultName, controller, serviceType := DefaultName(g.Name, &g.Spec), "istio.io-gateway-controller", corev1.ServiceTypeLoadBalancer
 	if o.Waypoint {
 		defaultName, controller, serviceType = g.Name, "istio.io-mesh-controller", corev1.ServiceTypeClusterIP
+	}
+	if o.EastWest {
+		defaultName = g.Name
+		controller = "istio.io-eastwest-controller"
 	}
 	name := cmp.Or(g.Annotations[nameOverride], defaultName)
 	var ownLabels, ownNotes map[string]string
@@ -94,7 +99,7 @@ func Deployed(g *gw.Gateway, sets []*gw.ListenerSet, o DeployOptions) (*appsv1.D
 		Type:     corev1.ServiceType(cmp.Or(g.Annotations["networking.istio.io/service-type"], string(serviceType))),
 		Selector: selector, Ports: servicePorts(g, sets),
 	}
-	if o.Waypoint {
+	if o.Waypoint || o.EastWest {
 		pod := &deployment.Spec.Template
 		pod.Labels = joined(map[string]string{"istio.io/dataplane-mode": "none"}, pod.Labels)
 		service.Annotations = joined(map[string]string{"networking.istio.io/traffic-distribution": "PreferClose"}, notes)

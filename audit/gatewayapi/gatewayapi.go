@@ -41,6 +41,7 @@ type Flags struct {
 	Manual       bool   // ENABLE_GATEWAY_API_MANUAL_DEPLOYMENT
 	Inference    bool   // ENABLE_GATEWAY_API_INFERENCE_EXTENSION is or might be true
 	XBackends    bool   // istiod reads XBackends, or might (REG-26)
+	EastWest     bool   // the proxies of the class istio-east-west are predicted (AMC-11)
 	Controller   string // PILOT_GATEWAY_API_CONTROLLER_NAME
 	DefaultClass string // PILOT_GATEWAY_API_DEFAULT_GATEWAYCLASS_NAME
 }

@@ -59,6 +59,9 @@ func (t *translation) gateways() {
 		case t.Flags.Controller:
 			t.gateway(object[*gw.GatewaySpec]{&o.Meta, spec}, sets)
 		case eastWestController, agentController:
+			if t.Flags.EastWest && t.controller(class) == eastWestController {
+				continue
+			}
 			t.out.Gaps = append(t.out.Gaps, result.Gap{Kind: result.Unmodelled, Object: o.Ref(), All: true,
 				Text: "mesh-audit cannot predict the configuration of Gateways of class " + class})
 		case "":

@@ -198,17 +198,54 @@ func assumeGatewayAddresses(m *snapshot.Snapshot) {
 		for i := range cluster.Services {
 			svc := &cluster.Services[i]
 			key := svc.Namespace + "/" + svc.Name
-			if svc.Spec == nil || svc.Spec.Type != corev1.ServiceTypeLoadBalancer || len(svc.Spec.ExternalIPs)+len(cluster.Balancers[key]) > 0 ||
-				svc.Labels["topology.istio.io/network"] == "" && !strings.Contains(meshNetworks.String(), svc.Name+"."+svc.Namespace+".svc") {
+			if svc.Spec == nil || svc.Spec.Type != corev1.ServiceTypeLoadBalancer || len(svc.Spec.ExternalIPs)+len(cluster.Balancers[key]) > 0 {
+				continue
+			}
+			gateway := ambientGatewayOf(cluster, &svc.Meta)
+			if gateway == nil && svc.Labels["topology.istio.io/network"] == "" &&
+				!strings.Contains(meshNetworks.String(), svc.Name+"."+svc.Namespace+".svc") {
 				continue
 			}
 			sum := crc32.ChecksumIEEE([]byte(key + "@" + name))
 			address := cmp.Or(svc.Spec.LoadBalancerIP, fmt.Sprintf("198.18.%d.%d", byte(sum>>8), byte(sum))) // reserved by RFC 2544
+			if gateway != nil {
+				address = cmp.Or(gateway.Address, address)
+			}
 			balancers := map[string][]string{}
 			maps.Copy(balancers, cluster.Balancers)
 			cluster.Balancers, balancers[key] = balancers, []string{address}
 			cluster.Gaps = append(slices.Clip(cluster.Gaps), result.Gap{Kind: result.Assumed, Object: svc.Ref(),
 				Text: "the load balancer of this east-west gateway is assumed to get the address " + address})
 		}
+		publishGatewayAddresses(cluster)
 	}
+}
+
+// publishGatewayAddresses gives each ambient east-west Gateway without a status the address of its Service, as istiod does.
+func publishGatewayAddresses(cluster *snapshot.Snapshot) {
+	for i := range cluster.Services {
+		svc := &cluster.Services[i]
+		if svc.Spec == nil {
+			continue
+		}
+		addresses := slices.Concat(cluster.Balancers[svc.Namespace+"/"+svc.Name], svc.Spec.ExternalIPs)
+		if len(addresses) == 0 {
+			continue
+		}
+		if gateway := ambientGatewayOf(cluster, &svc.Meta); gateway != nil && gateway.Address == "" {
+			cluster.Routing = slices.Clone(cluster.Routing) // other snapshots can share the table
+			ambientGatewayOf(cluster, &svc.Meta).Address = addresses[0]
+		}
+	}
+}
+
+// ambientGatewayOf returns the Gateway of the class istio-east-west for which istiod deploys a Service, or nil.
+func ambientGatewayOf(cluster *snapshot.Snapshot, service *snapshot.Meta) *snapshot.Routing {
+	for i := range cluster.Routing {
+		gateway := &cluster.Routing[i]
+		if gateway.IsAmbientGateway() && gateway.Namespace == service.Namespace && snapshot.DeployedName(&gateway.Meta) == service.Name {
+			return gateway
+		}
+	}
+	return nil
 }

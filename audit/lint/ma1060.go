@@ -1,6 +1,7 @@
 package lint
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -25,6 +26,10 @@ var servicePortsDiffer = &Rule{
 					if other == nil || reported[pair] || isClusterLocal(svc.Host) && c.Primary ||
 						isSystemService(view, svc) || p.isPlaceholder(svc.Ref) {
 						continue
+					}
+					if f := ambientDifference(p.Mesh, view, svc, other); f.Message != "" {
+						reported[pair] = true
+						p.Report(f)
 					}
 					if cause := portDifference(svc, other); cause != "" {
 						reported[pair] = true
@@ -66,4 +71,44 @@ func portDifference(used, other *mesh.Service) string {
 		}
 	}
 	return ""
+}
+
+// ambientDifference returns the finding for two clusters' Services that differ in their scope, or in the waypoint of a global
+// Service (AMC-3, AMC-13). Otherwise, the finding has no message.
+func ambientDifference(m *mesh.Mesh, view *mesh.View, svc, other *mesh.Service) result.Finding {
+	if !view.SharesGlobalServices() || svc == other || svc.Cluster != view.Cluster {
+		return result.Finding{}
+	}
+	i := slices.IndexFunc(m.Views, func(v *mesh.View) bool { return v.Cluster == other.Cluster && v.SharesGlobalServices() })
+	if i < 0 {
+		return result.Finding{}
+	}
+	views, services := [2]*mesh.View{view, m.Views[i]}, [2]*mesh.Service{svc, other}
+	var global [2]bool
+	var waypoints [2]string
+	for side, v := range views {
+		global[side] = v.IsGlobal(services[side])
+		if w := v.ServiceWaypoint(services[side]).Waypoint; w != nil {
+			waypoints[side] = w.Namespace + "/" + w.Name
+		}
+	}
+	if global[0] != global[1] {
+		local := slices.Index(global[:], false)
+		why := views[local].ScopeCause(services[local])
+		return result.Finding{
+			Object: why.Object, Field: why.Field,
+			Message: fmt.Sprintf("Service is global in cluster %s, but not in cluster %s", views[1-local].Cluster, views[local].Cluster),
+			Cause:   sentence(why.Text) + " Neither cluster can use the other's pods, and requests that a waypoint sends to them can fail.",
+		}
+	}
+	if !global[0] || waypoints[0] == waypoints[1] {
+		return result.Finding{}
+	}
+	bound := slices.IndexFunc(waypoints[:], func(name string) bool { return name != "" })
+	return result.Finding{
+		Object: services[bound].Ref, Field: "metadata.labels[istio.io/use-waypoint]",
+		Message: fmt.Sprintf("global Service has different waypoints in clusters %s and %s", view.Cluster, other.Cluster),
+		Cause: fmt.Sprintf("It uses waypoint %s in cluster %s, and %s in cluster %s. Requests between the clusters can fail, "+
+			"or skip a waypoint's policies.", waypoints[bound], views[bound].Cluster, cmp.Or(waypoints[1-bound], "none"), views[1-bound].Cluster),
+	}
 }

@@ -1,10 +1,12 @@
 package lint
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
@@ -25,9 +27,10 @@ var networkLabelsContradict = &Rule{
 			})
 		}
 		for _, view := range p.Mesh.Views {
+			p.checkAmbientNetwork(view)
 			for _, g := range view.NetworkGateways() {
 				// A Service without a selector can stand for the gateway of another cluster.
-				if g.Service == nil || len(g.Service.Selector) == 0 {
+				if g.Service == nil || len(g.Service.Selector) == 0 || view.SharesGlobalServices() && isOfAmbientGateway(g.Service) {
 					continue
 				}
 				cluster := p.input().In(g.Object.Cluster)
@@ -49,4 +52,45 @@ var networkLabelsContradict = &Rule{
 			}
 		}
 	},
+}
+
+func isOfAmbientGateway(s *mesh.Service) bool {
+	return s.Labels["gateway.istio.io/managed"] == "istio.io-eastwest-controller"
+}
+
+// checkAmbientNetwork reports the ambient east-west gateways that other clusters cannot use, and an installation for
+// another network than the cluster's (AMC-2, AMC-4).
+func (p *Pass) checkAmbientNetwork(view *mesh.View) {
+	system := view.Namespaces[view.Namespace]
+	if !view.SharesGlobalServices() || view.Ambient.Network == "" {
+		return
+	}
+	const symptom = "closed connections for clients in other networks"
+	const field = "metadata.labels[" + networkLabel + "]"
+	network := view.Ambient.Network
+	if declared := view.ContradictingNetwork(); declared != "" {
+		p.Report(result.Finding{
+			Object: system.Ref(), Field: field, Symptom: symptom,
+			Message: fmt.Sprintf("the cluster is in network %s, but Istio is installed for %s", network, declared),
+			Cause:   "This label sets the network of ambient workloads, and global.network sets that of ztunnel. Use the same name in both.",
+		})
+		return
+	}
+	usable := view.OwnGateways()
+	for _, gateway := range view.EastWestGateways() {
+		f := result.Finding{Object: gateway.Ref(), Symptom: symptom}
+		switch own := gateway.Labels[networkLabel]; {
+		case own != network:
+			f.Field = field
+			f.Message = fmt.Sprintf("the cluster is in network %s, but its east-west gateway is in %s", network, cmp.Or(own, "no network"))
+			f.Cause = "Other networks have no way to this cluster's pods. Give the Gateway the label of namespace " + view.Namespace + "."
+		case gateway.Address != "" && !slices.ContainsFunc(usable, func(g mesh.AmbientGateway) bool { return g.Key() == gateway.Key() }):
+			f.Field = "spec.listeners"
+			f.Message = "network " + network + " has no usable east-west gateway"
+			f.Cause = "istiod uses this Gateway only if it has an HBONE listener with TLS mode Terminate."
+		default:
+			continue
+		}
+		p.Report(f)
+	}
 }

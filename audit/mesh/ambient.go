@@ -23,6 +23,12 @@ type AmbientIndex struct {
 	Slices              []*snapshot.EndpointSlice
 	PeerAuthentications []*snapshot.Config[*security.PeerAuthentication] // oldest first
 
+	// These are empty unless View.SharesGlobalServices.
+	Remotes     []*View // the other clusters, each with an index of its pods, waypoints and global Services
+	Gateways    []AmbientGateway
+	adopted     []*Waypoint                  // the waypoints of remote Services and workloads that have no local Gateway
+	definitions map[HostNamespace][]*Service // see View.GlobalDefinitions; also has an empty entry for each local service
+
 	waypoints []*Waypoint
 	gateways  map[podKey]*Waypoint // includes those that are not ready
 	requested map[podKey]bool      // the Gateways that labels name
@@ -36,6 +42,8 @@ type AmbientIndex struct {
 type WaypointWorkload struct {
 	*snapshot.Meta
 	Addresses []netip.Addr // empty if the workload has a host name
+
+	cluster string
 }
 
 // Derived calls build once for each key and returns its result. It is safe for concurrent use.
@@ -55,28 +63,36 @@ func (v *View) indexAmbient(snap *snapshot.Snapshot) {
 	if !v.Flags.Ambient {
 		return
 	}
+	v.Ambient = v.newAmbientIndex(snap)
+	v.Ambient.WorkloadEntries = seen(v, snap.WorkloadEntries, notNil[networking.WorkloadEntry])
+	v.Ambient.PeerAuthentications = seen(v, snap.PeerAuthentications, notNil[security.PeerAuthentication])
+	v.indexWaypoints(snap, snap)
+	v.indexAmbientWorkloads(snap)
+	v.indexAmbientServices()
+	if v.SharesGlobalServices() {
+		v.indexAmbientClusters()
+	}
+}
+
+func (v *View) newAmbientIndex(snap *snapshot.Snapshot) *AmbientIndex {
 	a := &AmbientIndex{
-		Network:             v.namespaceLabels(v.Namespace)[networkLabel],
-		WorkloadEntries:     seen(v, snap.WorkloadEntries, notNil[networking.WorkloadEntry]),
-		PeerAuthentications: seen(v, snap.PeerAuthentications, notNil[security.PeerAuthentication]),
-		gateways:            map[podKey]*Waypoint{}, bindings: map[HostNamespace]WaypointBinding{}, requested: map[podKey]bool{},
+		Network:  v.namespaceLabels(v.Namespace)[networkLabel],
+		gateways: map[podKey]*Waypoint{}, bindings: map[HostNamespace]WaypointBinding{}, requested: map[podKey]bool{},
 		services: map[*Waypoint][]*Service{}, workloads: map[*Waypoint][]WaypointWorkload{},
 	}
-	v.Ambient = a
 	for i := range snap.Slices {
 		if slice := &snap.Slices[i]; slice.Service != "" && slice.AddressType != "FQDN" && v.Selected(slice.Namespace) {
 			a.Slices = append(a.Slices, slice)
 		}
 	}
-	v.indexWaypoints(snap)
-	v.indexAmbientWorkloads(snap)
-	v.indexAmbientServices()
+	return a
 }
 
-func (v *View) indexWaypoints(snap *snapshot.Snapshot) {
+// indexWaypoints reads the Gateways of a cluster. Their classes are those of the config cluster.
+func (v *View) indexWaypoints(snap, config *snapshot.Snapshot) {
 	classes := map[string]snapshot.Meta{}
-	for i := range snap.Routing {
-		if o := &snap.Routing[i]; o.Kind == "GatewayClass" {
+	for i := range config.Routing {
+		if o := &config.Routing[i]; o.Kind == "GatewayClass" {
 			classes[o.Name] = o.Meta
 		}
 	}
@@ -112,8 +128,15 @@ func (v *View) indexAmbientWorkloads(snap *snapshot.Snapshot) {
 	}
 	for _, entry := range a.WorkloadEntries {
 		entry.Labels = joined(entry.Spec.GetLabels(), entry.Labels)
-		v.attachWorkload(&entry.Meta, entry.Spec.GetAddress())
+		if v.sendsWorkloadsOf(entry.Spec.GetNetwork()) {
+			v.attachWorkload(&entry.Meta, entry.Spec.GetAddress())
+		}
 	}
+}
+
+// sendsWorkloadsOf reports whether istiod sends the workloads that declare a network one by one (AMC-5).
+func (v *View) sendsWorkloadsOf(network string) bool {
+	return network == "" || network == v.Ambient.Network || !v.SharesGlobalServices()
 }
 
 func (v *View) attachWorkload(object *snapshot.Meta, addresses ...string) {
@@ -123,7 +146,7 @@ func (v *View) attachWorkload(object *snapshot.Meta, addresses ...string) {
 	if w == nil || managedAsWaypoint(object.Labels) {
 		return
 	}
-	workload := WaypointWorkload{Meta: object}
+	workload := WaypointWorkload{Meta: object, cluster: v.Cluster}
 	for _, address := range addresses {
 		if ip, err := netip.ParseAddr(address); err == nil {
 			workload.Addresses = append(workload.Addresses, ip)
@@ -140,6 +163,9 @@ func (v *View) indexAmbientServices() {
 		if s.Entry != nil && !v.Behaviours.Ambient.ServiceCIDRs && slices.ContainsFunc(s.Entry.Spec.GetAddresses(), isRange) {
 			continue
 		}
+		if s.Kubernetes && s.Cluster != v.Cluster && v.SharesGlobalServices() {
+			continue // see addRemoteServices
+		}
 		if s.Resolution != Alias && s.Visibility != Hidden && (chosen[key] == nil || s.Kubernetes) {
 			chosen[key] = s
 		}
@@ -152,21 +178,31 @@ func (v *View) indexAmbientServices() {
 		}
 		a.Services = append(a.Services, s)
 		if b := v.bindService(s, s.Object()); b.DeclaredBy != nil {
-			a.bindings[key], a.requested[podKey{b.Requested.Namespace, b.Requested.Name}] = b, true
-			for _, w := range []*Waypoint{b.Waypoint, b.Canary} {
-				if w != nil && !managedAsWaypoint(s.Selector) {
-					a.services[w] = append(a.services[w], s)
-				}
-			}
+			a.requested[podKey{b.Requested.Namespace, b.Requested.Name}] = true
+			a.bind(s, b)
 		}
 		if s.Entry == nil || attached[s.Entry] {
 			continue
 		}
 		attached[s.Entry] = true
+		network := ""
 		for _, endpoint := range s.Entry.Spec.GetEndpoints() {
+			network = cmp.Or(endpoint.GetNetwork(), network) // istiod carries a network over to the following endpoints
+			if !v.sendsWorkloadsOf(network) {
+				continue
+			}
 			object := s.Entry.Meta
 			object.Labels = endpoint.GetLabels()
 			v.attachWorkload(&object, endpoint.GetAddress())
+		}
+	}
+}
+
+func (a *AmbientIndex) bind(s *Service, b WaypointBinding) {
+	a.bindings[HostNamespace{s.Host, s.Namespace}] = b
+	for _, w := range []*Waypoint{b.Waypoint, b.Canary} {
+		if w != nil && !managedAsWaypoint(s.Selector) {
+			a.services[w] = append(a.services[w], s)
 		}
 	}
 }
@@ -217,10 +253,14 @@ func (w *Waypoint) addresses(s *Service) bool {
 
 // Waypoints returns the Gateways whose address leads to a waypoint proxy (WP-5).
 func (p *Proxy) Waypoints() (out []*Waypoint) {
-	if p.Kind != WaypointProxy {
+	if p.Kind != WaypointProxy || p.IsAmbientGateway() {
 		return nil
 	}
-	for _, w := range p.View.Waypoints() {
+	candidates := p.View.Waypoints()
+	if p.View.SharesGlobalServices() {
+		candidates = slices.Concat(candidates, p.View.Ambient.adopted)
+	}
+	for _, w := range candidates {
 		reachable := w.Host != "" || p.Network == p.View.Ambient.Network
 		if reachable && slices.ContainsFunc(p.Targets, func(t ServiceTarget) bool { return w.addresses(t.Service) }) {
 			out = append(out, w)
@@ -261,7 +301,7 @@ func (p *Proxy) WaypointWorkloads() (out []WaypointWorkload) {
 
 // id sorts like the workload's resource name. The endpoints of a ServiceEntry differ by address.
 func (w WaypointWorkload) id() string {
-	id := w.Kind + "/" + w.Namespace + "/" + w.Name
+	id := w.cluster + "/" + w.Kind + "/" + w.Namespace + "/" + w.Name
 	if w.Kind == "ServiceEntry" && len(w.Addresses) > 0 {
 		id += "/" + w.Addresses[0].String()
 	}

@@ -15,6 +15,9 @@ type AmbientBehaviors struct {
 	DynamicDNSWorkloads        bool // ZT-2: the host of a DYNAMIC_DNS ServiceEntry is also a workload
 	ServiceIngressField        bool // ZT-3: services have ingress_use_waypoint
 	TCPAppProtocols            bool // ZT-3: service ports also have the protocols TCP and TLS
+	MultiNetwork               bool // AMC-1 to AMC-13 apply; before, the east-west gateway also enforces the policies of services
+	GlobalAddresses            bool // AMC-10: waypoints match the addresses of a global Service in other clusters
+	LocalAPIServer             bool // AMC-1: kubernetes.default is never global
 }
 
 // requiresAmbient marks a flag that stays zero without PILOT_ENABLE_AMBIENT, which must precede it in the table

@@ -18,7 +18,7 @@ func (v *View) ambientGaps(g *gaps) {
 		g.add(result.Gap{Kind: result.Unmodelled, Code: code, Object: object, All: true, Blocks: result.BlocksRequests, Text: text})
 	}
 	if v.Flags.AmbientMultiNetwork {
-		blocking("ambient-multi-network", v.istiodRef(), "AMBIENT_ENABLE_MULTI_NETWORK is true, but ambient mode across networks is not modeled")
+		v.multiNetworkGaps(g)
 	}
 	if !v.Flags.AmbientWaypoints {
 		blocking("ambient-waypoints-off", v.istiodRef(),
@@ -27,7 +27,7 @@ func (v *View) ambientGaps(g *gaps) {
 	for _, w := range v.Ambient.gateways {
 		hbone := slices.ContainsFunc(w.spec.Listeners, func(l gatewayv1.Listener) bool { return l.Protocol == "HBONE" })
 		switch class := string(w.spec.GatewayClassName); {
-		case class == "istio-remote" && hbone && w.Labels[networkLabel] != "":
+		case class == "istio-remote" && hbone && w.Labels[networkLabel] != "" && !v.SharesGlobalServices():
 			blocking("hbone-network-gateway", w.Ref(), "the Gateway is an HBONE network gateway, but ambient mode across networks is not modeled")
 		case class != snapshot.WaypointClass && !w.ready() && !v.Whole && v.Ambient.requested[podKey{w.Namespace, w.Name}]:
 			blocking("waypoint-class", w.Ref(), "the Gateway is used as a waypoint, but waypoints of class "+class+" are not modeled")
@@ -52,6 +52,48 @@ func (v *View) ambientGaps(g *gaps) {
 	if len(onDemand) > 0 {
 		g.add(result.Gap{Kind: result.Assumed, Proxies: onDemand, Counted: true,
 			Text: "XDS_ON_DEMAND is true, so ztunnel receives only the workloads that it requests. The predicted size is an upper bound"})
+	}
+}
+
+// multiNetworkGaps reports the meshes in which the effect of AMBIENT_ENABLE_MULTI_NETWORK is not predicted.
+// With only one cluster in the input, package coverage reports the changes that can affect the others.
+func (v *View) multiNetworkGaps(g *gaps) {
+	report := func(code result.GapCode, object result.Ref, text string) {
+		gap := result.Gap{Kind: result.Unmodelled, Object: object, All: true, Text: text}
+		if v.Multicluster() {
+			gap.Code = code
+			gap.Blocks = result.BlocksRequests
+		}
+		g.add(gap)
+	}
+	if !v.SharesGlobalServices() {
+		report("ambient-multi-network", v.istiodRef(), "AMBIENT_ENABLE_MULTI_NETWORK is true, but ambient mode across networks is not modeled "+
+			"before Istio 1.29.6 and 1.30.3")
+		return
+	}
+	for _, remote := range v.Ambient.Remotes {
+		if !remote.Home.Primary {
+			report("ambient-multi-network", v.istiodRef(), "AMBIENT_ENABLE_MULTI_NETWORK is true, but the input has no istiod for cluster "+
+				remote.Cluster+". Ambient mode needs an istiod in every cluster")
+		} else if remote.trustDomain != "" && remote.trustDomain != v.Config.GetTrustDomain() {
+			report("ambient-trust-domains", v.istiodRef(), "cluster "+remote.Cluster+" has another trust domain, "+
+				"but ambient mode across trust domains is not modeled")
+		}
+	}
+	if declared := v.ContradictingNetwork(); declared != "" && v.Ambient.Network == "" {
+		report("ambient-network-label", v.istiodRef(), "global.network is "+declared+", but the input has no label "+networkLabel+
+			" on namespace "+v.Namespace+". That label sets the network of ambient workloads. Add the labeled Namespace to the input")
+	}
+	for _, gateway := range v.NetworkGateways() {
+		if gateway.HBONEPort != 0 && gateway.Address == "" && gateway.Cluster != v.Cluster {
+			report("ambient-node-gateway", gateway.Object, "this east-west gateway is exposed on node IP addresses, which mesh-audit does not read")
+		}
+	}
+	for _, w := range v.Ambient.gateways {
+		passesTLS := slices.ContainsFunc(w.spec.Listeners, func(l gatewayv1.Listener) bool { return l.Protocol != "HBONE" })
+		if w.spec.GatewayClassName == snapshot.EastWestClass && passesTLS {
+			report("east-west-tls-listener", w.Ref(), "the TLS listeners of an ambient east-west gateway are not modeled")
+		}
 	}
 }
 

@@ -20,7 +20,7 @@ func (m *Mesh) clusterGaps(g *gaps) {
 		m.remoteObjectGaps(c, g)
 	}
 	for _, view := range m.Views {
-		if view.Flags.Ambient {
+		if view.Flags.Ambient && !view.SharesGlobalServices() {
 			g.all("ambient mode across clusters is not modeled. Predictions for ztunnels, waypoints and ambient pods may be wrong")
 		}
 		view.serviceConflictGaps(g)

@@ -41,6 +41,7 @@ type HBONEBehaviors struct {
 
 const (
 	managedGatewayLabel = "gateway.istio.io/managed"
+	gatewayController   = "istio.io-gateway-controller"
 	waypointController  = "istio.io-mesh-controller"
 	eastWestController  = "istio.io-eastwest-controller"
 )
@@ -61,8 +62,17 @@ func (p *Proxy) AcceptsHBONE() bool {
 
 // HasDoubleHBONE reports whether a proxy has the listeners and clusters for nested tunnels to other networks (WP-7).
 func (p *Proxy) HasDoubleHBONE() bool {
+	if p.IsIngress() {
+		flags := &p.View.Flags
+		return p.View.SharesGlobalServices() && flags.IngressMultiNetwork && flags.SendHBONE && !p.Metadata.IsTrue("DISABLE_HBONE_SEND")
+	}
 	return p.Kind == WaypointProxy && p.View.Behaviours.HBONE.DoubleHBONE && p.View.Flags.WaypointMultiNetwork &&
 		p.Labels.Get(managedGatewayLabel) == waypointController
+}
+
+// IsIngress reports whether istiod recognizes a gateway as an ingress by its labels (AMC-9).
+func (p *Proxy) IsIngress() bool {
+	return p.Kind == RouterProxy && (p.Labels.Get(managedGatewayLabel) == gatewayController || p.Labels.Get("istio") == "ingressgateway")
 }
 
 // ForwardsClientIdentity reports whether a waypoint writes the client's identity to x-forwarded-client-cert.

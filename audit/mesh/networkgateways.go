@@ -1,6 +1,8 @@
 package mesh
 
 import (
+	"hash/crc32"
+	"net/netip"
 	"slices"
 	"strconv"
 
@@ -30,6 +32,17 @@ type NetworkGateway struct {
 
 	Object  result.Ref // the Service or Gateway; zero for an address in meshNetworks
 	Service *Service   // nil unless Object is a Service
+}
+
+// GatewayIP returns the IP address of a network gateway, which is not valid for a DNS name. With SharesGlobalServices,
+// a gateway that does not resolve leaves its network without endpoints, so each name is assumed to have one address.
+func (v *View) GatewayIP(address string) netip.Addr {
+	ip, err := netip.ParseAddr(address)
+	if err == nil || address == "" || !v.SharesGlobalServices() {
+		return ip
+	}
+	sum := crc32.ChecksumIEEE([]byte(address + "."))
+	return netip.AddrFrom4([4]byte{198, 18, byte(sum >> 8), byte(sum)}) // reserved by RFC 2544
 }
 
 // NetworkGateways lists the east-west gateways of all clusters, with those of one object next to each other

@@ -80,6 +80,12 @@ func (v *View) signOfOtherClusters() *result.Cause {
 			return &result.Cause{Object: s.Ref, Text: "this Service exposes an east-west gateway"}
 		}
 	}
+	if i := slices.IndexFunc(v.Services, v.IsGlobal); i >= 0 {
+		return &result.Cause{Object: v.Services[i].Ref, Text: "this Service is global"}
+	}
+	if v.Flags.AmbientMultiNetwork {
+		return &result.Cause{Object: v.istiodRef(), Text: "AMBIENT_ENABLE_MULTI_NETWORK is true"}
+	}
 	if len(v.Networks.GetNetworks()) > 0 {
 		return &result.Cause{Text: "the mesh configuration defines meshNetworks"}
 	}
@@ -103,6 +109,9 @@ func (v *View) signOfOtherClusters() *result.Cause {
 // MayRunElsewhere reports whether a cluster that is not in the input can have endpoints of a service.
 // The workloadSelector of a ServiceEntry also selects the pods of other clusters.
 func (v *View) MayRunElsewhere(s *Service) bool {
+	if v.Flags.AmbientMultiNetwork && !v.IsGlobal(s) { // AMC-7
+		return false
+	}
 	return v.MissingClusters != nil && s != nil && (s.Kubernetes || len(s.Selector) > 0) && !s.NodeLocal && !v.ClusterLocalHosts()(s.Host)
 }
 

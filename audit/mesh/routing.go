@@ -19,6 +19,7 @@ func (v *View) routing(snap *snapshot.Snapshot, g *gaps) []result.Idle {
 	if len(in.Objects) == 0 {
 		return nil
 	}
+	in.Flags.EastWest = v.SharesGlobalServices()
 	made := gatewayapi.Translate(in)
 	v.dropForeignGateways(snap, made)
 	for i := range made.Gateways {

@@ -93,7 +93,7 @@ func AttachesForService(policy Policy, namespace string, p *mesh.Proxy, svc *mes
 // Applies reports whether a security policy or WasmPlugin of any namespace applies to some of a proxy's traffic.
 func (s *Scoper) Applies(policy Policy, namespace string, p *mesh.Proxy) bool {
 	var services []*Service
-	if p.Kind == mesh.WaypointProxy && len(TargetRefs(policy)) > 0 {
+	if p.Kind == mesh.WaypointProxy && !p.IsAmbientGateway() && len(TargetRefs(policy)) > 0 {
 		services = s.For(p).WaypointServices()
 	}
 	return s.appliesWith(policy, namespace, p, services)

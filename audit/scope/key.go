@@ -37,6 +37,9 @@ func (s *Scoper) key(p *mesh.Proxy, cfg *sidecarConfig, gateways *MergedGateway,
 	if p.RoutesToPool() {
 		k.Features += "pool"
 	}
+	if s.view.SharesGlobalServices() {
+		k.Features += flag(p.IsAmbientGateway()) + flag(p.IsIngress())
+	}
 	if cfg != nil {
 		k.Sidecar = cfg.Namespace + "/" + cfg.Name
 	}

@@ -17,7 +17,8 @@ type waypointScope struct {
 }
 
 // WaypointServices returns the services that are bound to a waypoint, oldest first. exportTo can hide them from the
-// waypoint, so Service does not necessarily find them. The result is empty for other proxies.
+// waypoint, so Service does not necessarily find them. For an ambient east-west gateway, it returns the exposed services.
+// The result is empty for other proxies.
 func (s *Scope) WaypointServices() []*Service { return s.waypoint.services }
 
 // IsWaypointFor reports whether one of WaypointServices has the host name.
@@ -47,6 +48,9 @@ func (s *Scoper) scopeWaypoint(made *Scope, p *mesh.Proxy) {
 		visible = s.GatewayVirtualServices(p.Namespace, meshGateway)
 	}
 	bound := p.WaypointServices()
+	if p.IsAmbientGateway() {
+		bound = s.view.ExposedServices()
+	}
 	if !s.explains {
 		visible = inNamespacesOf(visible, p, bound)
 	}
@@ -73,6 +77,9 @@ func inNamespacesOf(all []*mesh.VirtualService, p *mesh.Proxy, services []*mesh.
 }
 
 func (s *Scoper) bindingReason(p *mesh.Proxy, svc *mesh.Service) result.Reason {
+	if p.IsAmbientGateway() {
+		return s.exposureReason(svc)
+	}
 	binding := s.view.ServiceWaypoint(svc)
 	rule, label, waypoint := "WP-2", "istio.io/use-waypoint", binding.Waypoint
 	if binding.Canary != nil && !slices.Contains(p.Waypoints(), waypoint) {
@@ -80,6 +87,18 @@ func (s *Scoper) bindingReason(p *mesh.Proxy, svc *mesh.Service) result.Reason {
 	}
 	return result.Reason{Rule: rule, Word: "use-waypoint", Object: binding.DeclaredBy.Ref(), Field: "metadata.labels[" + label + "]",
 		Text: "label " + label + " binds the service to waypoint " + waypoint.Namespace + "/" + waypoint.Name}
+}
+
+// exposureReason explains why an ambient east-west gateway forwards tunnels to a service.
+func (s *Scoper) exposureReason(svc *mesh.Service) result.Reason {
+	reason := result.Reason{Rule: "AMC-11", Word: "global-service", Object: svc.Ref, Text: "a global Service uses this waypoint"}
+	if definitions := s.view.GlobalDefinitions(svc); len(definitions) > 0 {
+		cause := s.view.ScopeCause(definitions[0])
+		reason.Object = cause.Object
+		reason.Field = cause.Field
+		reason.Text = cause.Text
+	}
+	return reason
 }
 
 func (s *Scoper) waypointRoutes(visible []*mesh.VirtualService, waypointNamespace string, svc *mesh.Service) (out []*mesh.VirtualService) {

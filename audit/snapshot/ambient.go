@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -17,7 +18,16 @@ const (
 	RedirectionAnnotation = "ambient.istio.io/redirection"
 	// WaypointClass is the GatewayClass of Istio's waypoints.
 	WaypointClass = "istio-waypoint"
+	// EastWestClass is the GatewayClass of the east-west gateways of ambient mode.
+	EastWestClass = "istio-east-west"
+	// RemoteGatewayClass is the GatewayClass of the Gateways that only declare another network's gateway.
+	RemoteGatewayClass = "istio-remote"
 )
+
+// DeployedName returns the name of the Service that istiod deploys for a waypoint or an ambient east-west gateway.
+func DeployedName(gateway *Meta) string {
+	return cmp.Or(gateway.Annotations["gateway.istio.io/name-override"], gateway.Name)
+}
 
 // RequestsAmbient reports whether the labels of a namespace and pod match the CNI plugin's default selectors (WP-16).
 func RequestsAmbient(namespace, pod map[string]string) bool {
@@ -28,6 +38,18 @@ func RequestsAmbient(namespace, pod map[string]string) bool {
 func (r *Routing) IsWaypoint() bool {
 	spec, ok := r.Spec.(*gatewayv1.GatewaySpec)
 	return ok && spec.GatewayClassName == WaypointClass
+}
+
+// IsAmbientGateway reports whether r is a Gateway of the class EastWestClass.
+func (r *Routing) IsAmbientGateway() bool {
+	spec, ok := r.Spec.(*gatewayv1.GatewaySpec)
+	return ok && spec.GatewayClassName == EastWestClass
+}
+
+// IsRemoteGateway reports whether r is a Gateway of the class RemoteGatewayClass.
+func (r *Routing) IsRemoteGateway() bool {
+	spec, ok := r.Spec.(*gatewayv1.GatewaySpec)
+	return ok && spec.GatewayClassName == RemoteGatewayClass
 }
 
 // UsesAmbient reports whether the snapshot has a waypoint, or a namespace or pod in ambient mode.

@@ -251,7 +251,7 @@ func messages(groups []localityGroup) []*endpointv3.LocalityLbEndpoints {
 // locality, and puts gateways in the place of endpoints of other networks.
 func (e *endpointSource) generate(rows []*mesh.Endpoint) []localityGroup {
 	byLocality := map[string]*localityGroup{}
-	local := e.clusterLocal(e.service)
+	local := e.clusterLocal(e.service) || e.View.HasOnlyLocalEndpoints(e.service)
 	for _, row := range rows {
 		if !e.sends(row, local) {
 			continue

@@ -50,12 +50,17 @@ func (cb *clusterBuilder) addHBONEMatch(c *cluster, settings *networking.ClientT
 		others = append(others, &clusterv3.Cluster_TransportSocketMatch{Name: "user", TransportSocket: inner})
 		cb.disableBaggage(c)
 	}
-	passed := cb.withBaggageMetadata(fromHost(originalDstMetadata), fromCluster("istio"), fromHost("istio"))
 	c.TransportSocket = nil
 	c.TransportSocketMatches = slices.Insert(others, 0, &clusterv3.Cluster_TransportSocketMatch{
 		Name: "hbone", Match: textFields("tunnel", "http"),
-		TransportSocket: internalSocket("envoy.transport_sockets.internal_upstream", inner, passed...),
+		TransportSocket: cb.metadataSocket(inner),
 	})
+}
+
+// metadataSocket passes the metadata of the cluster and the endpoint to an internal listener.
+func (cb *clusterBuilder) metadataSocket(inner *corev3.TransportSocket) *corev3.TransportSocket {
+	passed := cb.withBaggageMetadata(fromHost(originalDstMetadata), fromCluster("istio"), fromHost("istio"))
+	return internalSocket("envoy.transport_sockets.internal_upstream", inner, passed...)
 }
 
 func plaintextMatch() *clusterv3.Cluster_TransportSocketMatch {
@@ -125,12 +130,19 @@ func (cb *clusterBuilder) tunnelClusters() (out []*result.Resource) {
 			out = append(out, cb.ownResource(c.finish(), result.Reason{Rule: rule, Text: text}))
 		}
 	}
+	if cb.proxy.IsAmbientGateway() {
+		add("AMC-12", "istiod adds this cluster to every ambient east-west gateway", cb.eastWestClusters()...)
+		return out
+	}
 	if cb.proxy.Kind == mesh.WaypointProxy {
 		add("WP-7", "istiod adds this cluster to every waypoint", cb.waypointTunnelClusters()...)
 		return out
 	}
 	if cb.proxy.AcceptsHBONE() {
 		add("AMB-13", "the sidecar accepts HBONE tunnels (ISTIO_META_ENABLE_HBONE)", cb.internalCluster(envoy.MainInternal, envoy.MainInternal))
+	}
+	if cb.proxy.HasDoubleHBONE() {
+		add("AMC-9", "AMBIENT_ENABLE_MULTI_NETWORK_INGRESS lets the gateway open tunnels to other networks", cb.nestedTunnelClusters()...)
 	}
 	if cb.View.Flags.SendHBONE && !refusesHBONE(cb.proxy) {
 		add("AMB-10", "ambient mode is enabled, so the proxy can open HBONE tunnels", cb.connectOriginate())
@@ -151,11 +163,16 @@ func (cb *clusterBuilder) waypointTunnelClusters() []*cluster {
 	if !cb.proxy.HasDoubleHBONE() {
 		return out
 	}
+	return append(out, cb.nestedTunnelClusters()...)
+}
+
+// nestedTunnelClusters open the inner and the outer tunnel to another network.
+func (cb *clusterBuilder) nestedTunnelClusters() []*cluster {
 	outer := cb.originatingCluster(envoy.OuterConnectOriginate)
 	outer.http.CommonHttpProtocolOptions.MaxRequestsPerConnection = wrapperspb.UInt32(1)
 	inner := cb.internalCluster(envoy.InnerConnectOriginate, envoy.OuterConnectOriginate)
 	inner.http, inner.TransportSocket = outer.http, internalSocket("internal_upstream_with_tls", outer.TransportSocket)
-	return append(out, inner, outer)
+	return []*cluster{inner, outer}
 }
 
 // internalCluster has one endpoint, an internal listener.
@@ -221,6 +238,7 @@ func (cb *clusterBuilder) originatingCluster(name string, peerPrefixes ...string
 // tunnelShape is everything about a proxy that tunnelClusters reads.
 type tunnelShape struct {
 	accepts, refuses, double bool
+	eastWest                 bool
 	certificates             clientCertificates
 	waypointNamespace        string
 }
@@ -229,6 +247,7 @@ func tunnelShapeOf(p *mesh.Proxy) tunnelShape {
 	shape := tunnelShape{accepts: p.AcceptsHBONE(), refuses: refusesHBONE(p), double: p.HasDoubleHBONE(), certificates: serverCertificates(p)}
 	if p.Kind == mesh.WaypointProxy {
 		shape.waypointNamespace = p.Namespace
+		shape.eastWest = p.IsAmbientGateway()
 	}
 	return shape
 }

@@ -80,10 +80,18 @@ func (b *Builder) allAcceptHBONE(svc *mesh.Service, port mesh.Port) bool {
 // throughTunnel addresses an endpoint through the internal listener connect_originate.
 func (e *endpointSource) throughTunnel(ep *endpointv3.LbEndpoint, row *mesh.Endpoint) {
 	peer := envoy.HostPort(row.Address, row.Port)
-	ep.HostIdentifier = &endpointv3.LbEndpoint_Endpoint{Endpoint: &endpointv3.Endpoint{Address: internalAddress(envoy.ConnectOriginate, peer)}}
+	listener := envoy.ConnectOriginate
+	if e.proxy.IsAmbientGateway() {
+		listener = envoy.ForwardInnerConnect
+	}
+	ep.HostIdentifier = &endpointv3.LbEndpoint_Endpoint{Endpoint: &endpointv3.Endpoint{Address: internalAddress(listener, peer)}}
 	destination := textFields("local", peer)
 	if e.toWaypoint {
-		destination = textFields("local", envoy.HostPort(e.service.Address, e.port.Number))
+		address := e.service.Address
+		if own := e.service.In(row.Cluster); own != nil && e.View.SharesGlobalServices() { // the waypoint's cluster has its own address
+			address = own.Address
+		}
+		destination = textFields("local", envoy.HostPort(address, e.port.Number))
 		destination.Fields["waypoint"] = structpb.NewStringValue(peer)
 	}
 	own := maps.Clone(ep.Metadata.FilterMetadata) // the original is shared

@@ -67,7 +67,7 @@ type Shape struct {
 type proxyPlace struct {
 	network, cluster, locality, node, view string
 	kind                                   mesh.ProxyKind
-	v4, v6, noTunnel                       bool
+	v4, v6, noTunnel, ingress, eastWest    bool
 	labels                                 string // values of the failover labels
 }
 

@@ -63,6 +63,10 @@ func (b *Builder) networkGateways() *networkGateways {
 		all = append(all, gw)
 		if _, err := netip.ParseAddr(g.Address); err == nil {
 			addresses = append(addresses, gw)
+		} else if ip := b.View.GatewayIP(g.Address); ip.IsValid() {
+			gw.address = ip.String()
+			addresses = append(addresses, gw)
+			b.AddGap(result.Gap{Kind: result.Assumed, All: true, Text: "network gateway " + g.Address + " is assumed to resolve to one IP address"})
 		} else {
 			b.AddGap(result.Gap{Kind: result.Unmodelled, All: true,
 				Text: "network gateway " + g.Address + " of network " + g.Network +

@@ -39,6 +39,9 @@ func ForWaypointDestination(s *scope.Scope, d *networking.Destination, port int)
 // waypointClusters returns the inbound-vip clusters of a service that is bound to the waypoint. EnvoyFilters do not
 // patch them (WP-8; Istio pilot/pkg/networking/core/cluster_waypoint.go).
 func (cb *clusterBuilder) waypointClusters(s *scope.Scope, svc *scope.Service) (out []*result.Resource) {
+	if cb.proxy.IsAmbientGateway() {
+		return cb.exposedClusters(svc)
+	}
 	rule, because := s.InboundDestinationRule(svc.Service, cb.proxy), []result.ReasonID{svc.Because}
 	if rule != nil {
 		because = append(because, rule.Because)

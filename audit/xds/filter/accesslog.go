@@ -81,6 +81,7 @@ func (b *Builder) lookUpLogs(applied []*telemetry.Telemetry, class Class, look *
 	listenerLogs := !config.GetDisableEnvoyListenerLog()
 	specs, fallback := b.logSpecs(applied, class)
 	if fallback || len(specs) == 0 {
+		look.usesMeshLog = true
 		if path := config.GetAccessLogFile(); path != "" {
 			log := b.meshFileLog(path)
 			look.tunnelLog = append(look.tunnelLog, log)

@@ -121,8 +121,11 @@ func (b *Builder) TerminateTunnel(p *mesh.Proxy) *listenerv3.Filter {
 	if b.View.Behaviours.HBONE.TerminationLogs {
 		m.AccessLog = restrictLogs(b.Lookups(p, Inbound).tunnelLog, errorResponses)
 	}
-	m.HttpFilters = append(b.layeredPolicies(p),
-		b.downstreamPeerFilter(), tunnelStateFilter(p), envoy.RouterFilters[headers.SuppressDebugHeaders])
+	m.HttpFilters = append(b.layeredPolicies(p), b.downstreamPeerFilter(), tunnelStateFilter(p))
+	if p.IsAmbientGateway() {
+		m.HttpFilters = append(m.HttpFilters, requestSourceFilter(p))
+	}
+	m.HttpFilters = append(m.HttpFilters, envoy.RouterFilters[headers.SuppressDebugHeaders])
 	return envoy.NetworkFilter(envoy.ConnectionManager, envoy.ToAny(m))
 }
 
@@ -179,7 +182,7 @@ func (b *Builder) downstreamPeerFilter() *hcmv3.HttpFilter {
 func tunnelStateFilter(p *mesh.Proxy) *hcmv3.HttpFilter {
 	values := []*statev3.FilterStateValue{stateValue(localAddressState, "", "%REQ(:AUTHORITY)%")}
 	if p.View.Behaviours.HBONE.AuthorityState {
-		values = append(values, stateValue("io.istio.connect_authority", stringFactory(p), "%REQ(:AUTHORITY)%"))
+		values = append(values, stateValue(envoy.AuthorityState, stringFactory(p), "%REQ(:AUTHORITY)%"))
 	}
 	values = append(values, stateValue(remoteAddressState, "", "%DOWNSTREAM_REMOTE_ADDRESS%"))
 	if p.View.Behaviours.HBONE.SourceAddressState {
@@ -216,7 +219,8 @@ func stateFilter(name string, values ...*statev3.FilterStateValue) *listenerv3.F
 }
 
 // OriginateTunnel returns the filters of the listener connect_originate, or of its inner or outer variant. They wrap a
-// connection in HTTP CONNECT and send it to the cluster of the same name (AMB-10, WP-7).
+// connection in HTTP CONNECT and send it to the cluster of the same name (AMB-10, WP-7). The listener
+// forward_inner_connect receives a tunnel that is already wrapped (AMC-12).
 func (b *Builder) OriginateTunnel(p *mesh.Proxy, class Class, listener string) (out []*listenerv3.Filter) {
 	connect := &tcpproxyv3.TcpProxy_TunnelingConfig{Hostname: readState(doubleHBONETarget)}
 	switch listener {
@@ -227,20 +231,26 @@ func (b *Builder) OriginateTunnel(p *mesh.Proxy, class Class, listener string) (
 		out = append(out, stateFilter("propagate_endpoint_metadata", gateway, target))
 		connect.HeadersToAdd = append(connect.HeadersToAdd, setHeader("x-forwarded-network", p.Network))
 	case envoy.OuterConnectOriginate:
-		connect.HeadersToAdd = append(connect.HeadersToAdd, setHeader("x-istio-source", "waypoint"))
+		connect.HeadersToAdd = append(connect.HeadersToAdd, setHeader(sourceHeader, TunnelSource(p)))
+	case envoy.ForwardInnerConnect:
+		connect = nil
 	default:
 		connect.Hostname = "%DOWNSTREAM_LOCAL_ADDRESS%"
 	}
-	if b.View.Flags.AmbientBaggage && listener != envoy.OuterConnectOriginate {
+	if b.View.Flags.AmbientBaggage && connect != nil && listener != envoy.OuterConnectOriginate {
 		const key = "io.istio.baggage"
 		connect.PropagateResponseHeaders = true
 		connect.HeadersToAdd = append(connect.HeadersToAdd, setHeader("baggage", readState(key)))
 		out = append(out, envoy.NetworkFilter("upstream_hbone_peer_metadata",
 			envoy.TypedStruct("type.googleapis.com/envoy.extensions.network_filters.peer_metadata.Config", map[string]any{"baggage_key": key})))
 	}
+	look := b.Lookups(p, class)
+	logs := restrictLogs(look.tunnelLog, failedConnections)
+	if listener == envoy.ForwardInnerConnect && look.usesMeshLog {
+		logs = look.TCPLog
+	}
 	return append(out, envoy.NetworkFilter(envoy.TCPProxy, envoy.ToAny(&tcpproxyv3.TcpProxy{
-		StatPrefix: listener, ClusterSpecifier: &tcpproxyv3.TcpProxy_Cluster{Cluster: listener}, TunnelingConfig: connect,
-		AccessLog: restrictLogs(b.Lookups(p, class).tunnelLog, failedConnections),
+		StatPrefix: listener, ClusterSpecifier: &tcpproxyv3.TcpProxy_Cluster{Cluster: listener}, TunnelingConfig: connect, AccessLog: logs,
 	})))
 }
 

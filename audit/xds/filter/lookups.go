@@ -25,8 +25,9 @@ type Lookups struct {
 	policyFilters
 	jwt []*hcmv3.HttpFilter
 
-	tunnelLog []*accesslogv3.AccessLog // TCPLog without the mesh-wide access log service
-	service   *mesh.Service            // whose policies are included; nil: none
+	tunnelLog   []*accesslogv3.AccessLog // TCPLog without the mesh-wide access log service
+	usesMeshLog bool                     // no Telemetry resource configures access logs
+	service     *mesh.Service            // whose policies are included; nil: none
 }
 
 // lookupMemo keeps the lookups of the proxy that was asked for last.

@@ -99,6 +99,8 @@ func (b *Builder) WaypointTCP(s *scope.Scope, p *mesh.Proxy, look *Lookups, t TC
 		host = routes[0].GetDestination().GetHost()
 	} else if svc != nil {
 		host = svc.Host
+	} else if p.IsAmbientGateway() { // it has no lookups for a service
+		host = envoy.ParseClusterName(t.Cluster).Host
 	}
 	if visible := s.Service(host); visible != nil && b.View.Behaviours.HBONE.TCPRoutes {
 		t.Rule = OutboundRule(s, visible.Service, p)
@@ -117,7 +119,7 @@ func (b *Builder) WaypointTCP(s *scope.Scope, p *mesh.Proxy, look *Lookups, t TC
 	hashBySource(m, t.Rule, t.Subset)
 	tunnel(m, t.Rule, t.Subset)
 	out := b.leadingFilters(p, look, Inbound, t.Port.Number, true, true)
-	if hostname.IsWildcard(host) && svc.Resolution == mesh.DynamicDNS && b.View.Behaviours.HBONE.DynamicDNSForTLS {
+	if hostname.IsWildcard(host) && svc != nil && svc.Resolution == mesh.DynamicDNS && b.View.Behaviours.HBONE.DynamicDNSForTLS {
 		out = append(out, envoy.SNIForwardProxy(envoy.DNSCache(svc.Host, cluster.ForwardProxyFamily(b.View, p)), t.Port.Number))
 	}
 	return append(out, b.protocolFilters(look, t.Port.Protocol, m, t.Cluster)...)

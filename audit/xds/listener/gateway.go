@@ -62,6 +62,9 @@ func (b *Builder) Gateway(s *scope.Scope, p *mesh.Proxy) ([]*result.Resource, []
 			r.send(built, origins, append(because, b.patcher.AppliedReasons()...))
 		}
 	}
+	if p.HasDoubleHBONE() && len(r.order) > 0 {
+		r.sendNestedTunnelListeners()
+	}
 	for _, added := range b.patcher.AddedListeners(patches, networking.EnvoyFilter_GATEWAY) {
 		r.send(added.Listener, added.Origins(), []result.ReasonID{b.Rec.Included(added.Reason())})
 	}

@@ -31,6 +31,9 @@ func (b *Builder) Waypoint(s *scope.Scope, p *mesh.Proxy) []*result.Resource {
 	w := &waypointBuilder{inboundBuilder: in, matcher: newChainMatcher(b.View), because: []result.ReasonID{builtIn}}
 	out := []*result.Resource{in.connectTerminate(builtIn), w.build()}
 	names := []string{envoy.ConnectOriginate}
+	if p.IsAmbientGateway() {
+		names = []string{envoy.ForwardInnerConnect}
+	}
 	if p.HasDoubleHBONE() {
 		names = append(names, envoy.InnerConnectOriginate, envoy.OuterConnectOriginate)
 	}
@@ -43,10 +46,14 @@ func (b *Builder) Waypoint(s *scope.Scope, p *mesh.Proxy) []*result.Resource {
 
 // build returns main_internal, which has filter chains for each service port and two for pod addresses (WP-11).
 func (w *waypointBuilder) build() *result.Resource {
-	for _, svc := range w.s.WaypointServices() {
-		w.addService(svc)
+	if w.p.IsAmbientGateway() {
+		w.addExposedServices()
+	} else {
+		for _, svc := range w.s.WaypointServices() {
+			w.addService(svc)
+		}
+		w.addWorkloads()
 	}
-	w.addWorkloads()
 	l := w.mainInternal(&w.built, w.matcher.inspectors(w.s.WaypointServices()))
 	l.FilterChainMatcher = w.matcher.message()
 	seen := map[result.ReasonID]bool{}
@@ -75,7 +82,7 @@ func (w *waypointBuilder) addService(svc *scope.Service) {
 		}
 		ports = append(ports, chains)
 	}
-	w.matcher.addService(svc.AddressesFor(w.p), ports)
+	w.matcher.addService(svc.Host, w.p.WaypointAddresses(svc.Service), ports)
 }
 
 // addServiceChain adds a filter chain and returns its name, which is also the name of its default cluster.
@@ -86,6 +93,9 @@ func (w *waypointBuilder) addServiceChain(svc *mesh.Service, port mesh.Port, htt
 		build = w.httpChain
 	}
 	filters, from := build(&inboundPort{cluster: name, port: port, service: svc, host: svc.Host})
+	if w.View.SharesGlobalServices() && !w.p.IsAmbientGateway() && len(w.p.WaypointAddresses(svc)) > 0 {
+		filters = slices.Insert(filters, 0, filter.DefaultDestination(svc.AddressFor(w.p), port.Number))
+	}
 	origin := envoy.Origin{Service: svc.Host}
 	if len(from) > 0 {
 		origin.By = from[0].Ref()

@@ -17,10 +17,11 @@ import (
 )
 
 // chainMatcher collects how a waypoint selects a filter chain: by destination address, then by port, and then by the
-// detected protocol (WP-11).
+// detected protocol (WP-11). A tunnel from another network names a host and port instead (AMC-10).
 type chainMatcher struct {
 	view      *mesh.View
 	addresses []*xdsmatcherv3.IPMatcher_IPRangeMatcher
+	hosts     map[string]*xdsmatcherv3.Matcher_OnMatch
 	protocols map[int]mesh.Protocol // by port: HTTP, TCP, or Unsupported if the protocol must be detected
 	anyPort   bool                  // workloads use the waypoint, so every port needs protocol detection
 }
@@ -29,21 +30,27 @@ type chainMatcher struct {
 type portChains struct {
 	mesh.Port
 	tcp, http string
+	// At an east-west gateway, waypoint is the chain that leads to the service's waypoint, if it has one.
+	waypoint           string
+	ingressUseWaypoint bool
 }
 
 func newChainMatcher(view *mesh.View) chainMatcher {
-	return chainMatcher{view: view, protocols: map[int]mesh.Protocol{}}
+	return chainMatcher{view: view, hosts: map[string]*xdsmatcherv3.Matcher_OnMatch{}, protocols: map[int]mesh.Protocol{}}
 }
 
-func (m *chainMatcher) addService(addresses []string, ports []portChains) {
+func (m *chainMatcher) addService(host string, addresses []string, ports []portChains) {
 	byPort := map[string]*xdsmatcherv3.Matcher_OnMatch{}
 	for _, port := range ports {
 		byPort[strconv.Itoa(port.Number)] = m.selectChain(port)
+		if m.view.SharesGlobalServices() && len(addresses) > 0 {
+			m.hosts[host+":"+strconv.Itoa(port.Number)] = m.selectChain(port)
+		}
 		class := mesh.TCP
 		if port.http != "" {
 			class = mesh.HTTP
 		}
-		if known, shared := m.protocols[port.Number]; port.Protocol.IsAuto() || shared && known != class {
+		if known, shared := m.protocols[port.Number]; port.tcp != "" && port.http != "" || shared && known != class {
 			class = mesh.Unsupported
 		}
 		m.protocols[port.Number] = class
@@ -82,6 +89,9 @@ func (m *chainMatcher) addAddresses(addresses []string, then *xdsmatcherv3.Match
 }
 
 func (m *chainMatcher) selectChain(port portChains) *xdsmatcherv3.Matcher_OnMatch {
+	if port.waypoint != "" {
+		return selectBySource(port)
+	}
 	if port.tcp == "" || port.http == "" {
 		return chainAction(port.tcp + port.http)
 	}
@@ -94,10 +104,15 @@ func (m *chainMatcher) selectChain(port portChains) *xdsmatcherv3.Matcher_OnMatc
 
 func (m *chainMatcher) message() *xdsmatcherv3.Matcher {
 	ranges := extension("ip", &xdsmatcherv3.IPMatcher{RangeMatchers: m.addresses})
-	return &xdsmatcherv3.Matcher{MatcherType: &xdsmatcherv3.Matcher_MatcherTree_{MatcherTree: &xdsmatcherv3.Matcher_MatcherTree{
+	byAddress := &xdsmatcherv3.Matcher{MatcherType: &xdsmatcherv3.Matcher_MatcherTree_{MatcherTree: &xdsmatcherv3.Matcher_MatcherTree{
 		Input:    extension("ip", &inputsv3.DestinationIPInput{}),
 		TreeType: &xdsmatcherv3.Matcher_MatcherTree_CustomMatch{CustomMatch: ranges},
 	}}}
+	if len(m.hosts) == 0 {
+		return byAddress
+	}
+	otherwise := &xdsmatcherv3.Matcher_OnMatch{OnMatch: &xdsmatcherv3.Matcher_OnMatch_Matcher{Matcher: byAddress}}
+	return matchExactly(extension("authority-filter-state", &inputsv3.FilterStateInput{Key: envoy.AuthorityState}), m.hosts, otherwise).GetMatcher()
 }
 
 // inspectors returns the HTTP and TLS inspectors. They are disabled by port, so one service that needs an inspector

@@ -24,7 +24,7 @@ func (n *Network) inspectAuthorizer(f *Flow, name string, fp *Fingerprint) {
 	fp.add(cluster.Digest)
 	addValue(fp, expectationsOf(f.At.view, name))
 	for _, group := range n.groupReplicas(cluster.Endpoints(&f.Call)) {
-		fp.postpone(relay{cluster: n.cluster, address: group.endpoint.Address, tunnel: group.endpoint.Tunnel})
+		fp.postpone(relay{cluster: n.cluster, address: group.endpoint.Address, tunnel: tunnelOf(group.endpoint)})
 	}
 	n.inspectNamedEndpoints(f, cluster, fp)
 }

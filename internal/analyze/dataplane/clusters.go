@@ -90,7 +90,7 @@ func (n *Network) podFor(address netip.Addr, e *calls.Endpoint) *Pod {
 
 // weightOf returns an endpoint's part of the requests. An east-west gateway has the weight of all the pods behind it.
 func (n *Network) weightOf(e *calls.Endpoint) float64 {
-	if len(n.clusters) == 1 {
+	if len(n.clusters) == 1 && !e.IsGateway() {
 		return 1
 	}
 	return float64(max(e.Message.GetLoadBalancingWeight().GetValue(), 1))

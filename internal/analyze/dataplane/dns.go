@@ -154,6 +154,8 @@ func (n *Network) lookup(client *Pod, host string, port int) Answer {
 		return answer
 	case registered != nil && registered.Kubernetes && len(n.clusters) > 1 && !client.UsesZtunnelDNS():
 		return n.remoteServiceAnswer(proxy, registered)
+	case registered != nil && registered.Kubernetes && len(n.clusters) > 1 && client.view.SharesGlobalServices():
+		return n.lookupRemoteService(client, registered)
 	case registered == nil && inCluster && proxy.View.MissingClusters != nil && proxy.AnswersDNS():
 		return Answer{Failure: ServiceNotInInput}
 	case registered == nil && inCluster:

@@ -30,6 +30,7 @@ func (d Doubt) Message() effect.Message {
 // doubts has nil for a failure that the input always proves. A reason without a row depends on the backend.
 var doubts = map[Reason]func(*Network, *Path) Doubt{
 	FaultInjected: nil, DirectResponse: nil, NoRoute: nil, InvalidToken: nil, RoutingLoop: nil, AuthorizerFailed: nil, CalloutFailed: nil,
+	WrongRemoteIdentity: nil, RemotePodOutsideMesh: nil, ZtunnelInOtherNetwork: nil,
 
 	DeniedByPolicy:    (*Network).identityDoubt,
 	NoHealthyUpstream: (*Network).podsDoubt,

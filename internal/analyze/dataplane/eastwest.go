@@ -31,6 +31,7 @@ func (n *Network) indexEastWestGateways() *eastWestIndex {
 	x := &eastWestIndex{map[netip.AddrPort]*eastWestGateway{}, map[string]map[*mesh.View]*eastWestGateway{}, map[string]bool{}}
 	for i := 0; len(n.clusters) > 1 && i < len(n.Mesh.Views); i++ {
 		for _, g := range n.Mesh.Views[i].NetworkGateways() {
+			x.addHBONEGateway(n, n.Mesh.Views[i], &g)
 			if g.Port == 0 {
 				continue
 			}
@@ -40,7 +41,7 @@ func (n *Network) indexEastWestGateways() *eastWestIndex {
 					gateway.port = int(port.Port)
 				}
 			}
-			if address, err := netip.ParseAddr(g.Address); err == nil {
+			if address := n.Mesh.Views[i].GatewayIP(g.Address); address.IsValid() {
 				x.byAddress[netip.AddrPortFrom(address, uint16(g.Port))] = gateway
 			} else {
 				if x.unresolved[g.Network] == nil {
@@ -50,6 +51,9 @@ func (n *Network) indexEastWestGateways() *eastWestIndex {
 			}
 			x.managed[g.Network] = true
 		}
+	}
+	for _, view := range n.Mesh.Views {
+		x.addAmbientGateways(n, view)
 	}
 	for network := range n.UnaddressedGateways() {
 		x.managed[network] = true
@@ -88,6 +92,11 @@ func (n *Network) leavesCluster(to netip.AddrPort) bool {
 func (crossClusterHop) forward(n *Network, f *Flow) []branch {
 	to := f.NextHop()
 	gateway, pod := n.eastWest().byAddress[to], n.podFor(to.Addr(), f.Endpoint)
+	if f.entersAmbientGateway() {
+		if subject := unmodeledCrossing(f, gateway); subject != "" {
+			return finishUnmodeled(subject)
+		}
+	}
 	if gateway == nil && (pod == nil || pod.Cluster == n.cluster) {
 		next, flow := n.connectLocally(*f)
 		return proceed(Step{}, next, flow)
@@ -128,15 +137,19 @@ func (n *Network) knowsGatewaysOf(pod *Pod) bool {
 // enter spreads a connection over the pods of an east-west gateway.
 func (n *Network) enter(gateway *eastWestGateway, f *Flow, leaving *Step) []branch {
 	if gateway.service == nil {
-		outcome := notModeled("the east-west gateway of network " + gateway.network + " (not in the input)")
-		return []branch{{share: 1, step: &Step{Outcome: outcome}}}
+		return finishUnmodeled("the east-west gateway of network " + gateway.network + " (not in the input)")
 	}
-	branches := n.In(gateway.service.Cluster).balance(gateway.service, f.to(netip.AddrPortFrom(f.Destination.Addr(), uint16(gateway.port))))
+	outer := f.to(netip.AddrPortFrom(f.Destination.Addr(), uint16(gateway.port)))
+	if f.entersAmbientGateway() {
+		outer.Tunnel = nil
+	}
+	branches := n.In(gateway.service.Cluster).balance(gateway.service, outer)
 	for i := range branches {
 		if b := &branches[i]; b.next == nil {
 			b.step.Outcome = outcomeFor(NetworkGatewayDown)
 		} else {
 			b.step.Block, b.step.doubt, b.flow.EastWest = leaving.Block, leaving.doubt, true
+			b.flow.restoreTunnel(f)
 		}
 	}
 	return branches
@@ -144,6 +157,10 @@ func (n *Network) enter(gateway *eastWestGateway, f *Flow, leaving *Step) []bran
 
 func (crossClusterHop) inspect(n *Network, f *Flow, fp *Fingerprint) {
 	to := f.NextHop()
+	if f.entersAmbientGateway() {
+		n.inspectAmbientGateway(f, fp)
+		return
+	}
 	if gateway := n.eastWest().byAddress[to]; gateway != nil {
 		n.inspectGateway(gateway, fp)
 		return
@@ -194,7 +211,7 @@ func (f *Flow) trustsServer() bool {
 // forwardTargets omits the other networks from the endpoints of an east-west gateway, unless it has nothing else. A gateway without
 // ISTIO_META_REQUESTED_NETWORK_VIEW sends some connections back, but they still end at one of the same pods.
 func (n *Network) forwardTargets(f *Flow, endpoints []calls.Endpoint) []calls.Endpoint {
-	if !f.EastWest {
+	if !f.EastWest || f.AtAmbientGateway() {
 		return endpoints
 	}
 	own := slices.DeleteFunc(slices.Clone(endpoints), func(e calls.Endpoint) bool {

@@ -8,6 +8,7 @@ import (
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/netpol"
 )
@@ -68,6 +69,37 @@ func (n *Network) addAccess(gateway *Pod, access map[Backend]Access) {
 			}
 		}
 	}
+}
+
+// TunnelAccess returns the worst decision of the NetworkPolicies on the way from another network, through an ambient
+// east-west gateway, to some pods. If the input has no such gateway, one is assumed in istiod's namespace.
+func (n *Network) TunnelAccess(view *mesh.View, servers []*Pod) netpol.Decision {
+	worst := netpol.Decision{Verdict: netpol.Allowed}
+	if n.policies() == nil || len(servers) == 0 {
+		return worst
+	}
+	evaluate := func(from, to netpol.Peer) {
+		if d := n.policies().Evaluate(netpol.Connection{From: from, To: to, Port: mesh.HBONEPort}); d.Verdict != netpol.Allowed {
+			worst.Verdict = min(worst.Verdict, d.Verdict)
+			worst.Policies = append(worst.Policies, d.Policies...)
+		}
+	}
+	var gateways []netpol.Peer
+	for _, proxy := range view.Proxies {
+		if proxy.IsAmbientGateway() {
+			gateways = append(gateways, n.PodOf(proxy).peer())
+		}
+	}
+	if gateways == nil {
+		gateways = append(gateways, netpol.AssumedPod(view.Namespace, "istio-eastwestgateway", nil))
+	}
+	for _, gateway := range gateways {
+		evaluate(netpol.Peer{}, gateway)
+		for _, server := range servers {
+			evaluate(gateway, server.peer())
+		}
+	}
+	return worst
 }
 
 func (n *Network) outboundResources(pod *Pod) result.Resources {

@@ -16,6 +16,9 @@ func (envoyHop) forward(n *Network, f *Flow) []branch {
 	if block := n.BlockedDependency(f.At); block != nil && !f.fromAssumedClient() {
 		return finishBlocked(block)
 	}
+	if ended := f.checkCrossing(); ended != nil {
+		return ended
+	}
 	if !f.trustsServer() {
 		return finish(Step{}, WrongServerIdentity)
 	}
@@ -81,6 +84,14 @@ func (n *Network) upstream(f *Flow, step *Step, endpoint *calls.Endpoint) (Hop, 
 		return Container, new(next) // only this branch allocates
 	}
 	next.From, next.Origin, next.Endpoint = f.At, step, endpoint
+	if !endpoint.Forwarded {
+		next.crossing = nil
+	}
+	if f.AtAmbientGateway() && !endpoint.Tunnel.IsValid() {
+		next.At = n.podFor(endpoint.Address.Addr(), endpoint)
+		next.EastWest = false
+		return untunneledHop{}, new(next)
+	}
 	hop, flow := n.connect(next)
 	if _, inCluster := n.resolveEndpoint(f.At, endpoint); inCluster {
 		hop = endpointDNSHop{}
@@ -107,7 +118,7 @@ func (envoyHop) inspect(n *Network, f *Flow, fp *Fingerprint) {
 	if !first && f.At.relays() {
 		next := relay{cluster: n.cluster, gateway: f.At, address: f.Destination}
 		if f.Tunnel != nil {
-			next.tunnel = f.Tunnel.Address
+			next.tunnel = *f.Tunnel
 		}
 		fp.postpone(next)
 		return

@@ -25,7 +25,7 @@ type relay struct {
 	cluster string
 	gateway *Pod // nil for an authorizer
 	address netip.AddrPort
-	tunnel  netip.AddrPort // not valid without HBONE
+	tunnel  calls.Tunnel // zero without HBONE; has no identity
 
 	sni       string // of all connections that arrive; empty if it is not known
 	forwarded bool   // the previous proxy adds no TLS of its own
@@ -100,7 +100,7 @@ func (n *Network) inspectAddress(address netip.AddrPort, fp *Fingerprint) {
 func (n *Network) inspectEndpoints(groups []replicaGroup, fp *Fingerprint) {
 	for _, group := range groups {
 		addValue(fp, group.share)
-		n.inspectEndpoint(group.endpoint.Address, group.endpoint.Tunnel, fp)
+		n.inspectEndpoint(group.endpoint.Address, tunnelOf(group.endpoint), fp)
 	}
 }
 

@@ -36,21 +36,26 @@ func (unmodeledTunnelHop) inspect(_ *Network, f *Flow, fp *Fingerprint) {
 }
 
 // tunnelTo returns a tunnel from an unspecified client, or nil if the address is not valid.
-func tunnelTo(address netip.AddrPort) *calls.Tunnel {
-	if !address.IsValid() {
+func tunnelTo(tunnel calls.Tunnel) *calls.Tunnel {
+	if !tunnel.Address.IsValid() {
 		return nil
 	}
-	return &calls.Tunnel{Address: address}
+	return new(tunnel)
+}
+
+// tunnelOf returns the tunnel to an endpoint from an unspecified client. It is zero if the endpoint has none.
+func tunnelOf(e *calls.Endpoint) calls.Tunnel {
+	return calls.Tunnel{Address: e.Tunnel, Authority: e.Authority, Outer: e.IsGateway()}
 }
 
 // inspectEndpoint is like inspectAddress, but follows the endpoint's tunnel.
-func (n *Network) inspectEndpoint(address, tunnel netip.AddrPort, fp *Fingerprint) {
-	if !tunnel.IsValid() {
+func (n *Network) inspectEndpoint(address netip.AddrPort, tunnel calls.Tunnel, fp *Fingerprint) {
+	if !tunnel.Address.IsValid() {
 		n.inspectAddress(address, fp)
 		return
 	}
 	inspectOnce(n.fingerprints.tunnels, relay{address: address, tunnel: tunnel}, fp, func(fp *Fingerprint) {
-		addValue(fp, [2]uint16{address.Port(), tunnel.Port()})
+		addValue(fp, [2]uint16{address.Port(), tunnel.Address.Port()})
 		hop, flow := n.connect(Flow{Call: calls.Call{Destination: address, Tunnel: tunnelTo(tunnel)}})
 		hop.inspect(n, flow, fp)
 	})

@@ -206,7 +206,7 @@ func (n *Network) topologies() (list []*topology) {
 			list = append(list, n.kubeProxyTopology(svc, int(port.Port)))
 		}
 	}
-	for _, svc := range wds.Of(ambientView(n.Mesh.Views)).Services {
+	for _, svc := range wds.Of(n.ztunnelView()).Services {
 		for _, port := range svc.Ports {
 			if len(svc.LoadBalancing.RoutingPreference) > 0 {
 				endpoints, locations := serviceEndpoints(svc, netip.AddrPortFrom(ExternalAddress, uint16(port.ServicePort)))

@@ -121,6 +121,9 @@ const (
 	NoNetworkGateway      Reason = "NoNetworkGateway"
 	NetworkGatewayDown    Reason = "NetworkGatewayDown"
 	NetworkGatewayUnknown Reason = "NetworkGatewayUnknown"
+	WrongRemoteIdentity   Reason = "WrongRemoteIdentity"
+	ZtunnelInOtherNetwork Reason = "ZtunnelInOtherNetwork"
+	RemotePodOutsideMesh  Reason = "RemotePodOutsideMesh"
 )
 
 // outcomes defines the disposition and message for each reason that does not come from Envoy.
@@ -136,6 +139,9 @@ var outcomes = map[Reason]struct {
 		"but the request does not go through an east-west gateway"},
 	NetworkGatewayDown:    {Unreachable, "the east-west gateway has no ready pods"},
 	NetworkGatewayUnknown: {Unknown, "whether the destination's network has an east-west gateway that is not in the input"},
+	WrongRemoteIdentity:   {Rejected, "the client's ztunnel does not accept the identity that responds from the other network"},
+	ZtunnelInOtherNetwork: {Rejected, "ztunnel does not find the Service in its own network, so it cannot use an east-west gateway"},
+	RemotePodOutsideMesh:  {Rejected, "the pod in the other network is not in ambient mode, so it cannot accept the tunnel"},
 
 	RootCertificateUnknown: {Unknown, "whether sidecars can start in a namespace that discoverySelectors exclude"},
 

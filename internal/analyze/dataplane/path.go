@@ -41,7 +41,8 @@ type Step struct {
 	Route         *ZtunnelRoute  // set by the client's ztunnel
 	Authorization *Authorization // set by the server's ztunnel
 
-	Unconnected *Pod // the destination, if it is in a network that no known gateway leads to
+	Crossing    *Crossing // set if the client's ztunnel rejects an identity in another network
+	Unconnected *Pod      // the destination, if it is in a network that no known gateway leads to
 
 	Block     *Block          // set if NetworkPolicies deny a connection, or may deny it
 	Rejection *Rejection      // set if the request needs a resource that Envoy rejects
@@ -80,7 +81,7 @@ func (s *Step) Backend() Backend {
 	if s.Route != nil {
 		return s.Route.backend
 	}
-	if s.Envoy == nil {
+	if s.Envoy == nil || s.Flow.AtAmbientGateway() { // such a gateway cannot choose another service
 		return Backend{}
 	}
 	return backendOf(s.Envoy.Outcome.Cluster)

@@ -43,6 +43,9 @@ func (p *Pod) IsGateway() bool { return p.HasProxy() && p.proxy.Kind == mesh.Rou
 // IsWaypoint reports whether the pod is a waypoint proxy.
 func (p *Pod) IsWaypoint() bool { return p.HasProxy() && p.proxy.Kind == mesh.WaypointProxy }
 
+// IsAmbientGateway reports whether the pod is an east-west gateway of ambient mode. Istio runs it as a waypoint proxy.
+func (p *Pod) IsAmbientGateway() bool { return p.HasProxy() && p.proxy.IsAmbientGateway() }
+
 // InMesh reports whether an Envoy or ztunnel handles the pod's traffic.
 func (p *Pod) InMesh() bool { return p.HasProxy() || p != nil && p.Ambient }
 
@@ -235,7 +238,9 @@ func (n *Network) groupReplicas(endpoints []calls.Endpoint) []replicaGroup {
 	for i := range endpoints {
 		e := &endpoints[i]
 		k := key{port: e.Address.Port(), tls: e.TLS != nil, tunnel: e.Tunnel.IsValid()}
-		if pod := n.podFor(e.NextHop().Addr(), e); pod != nil {
+		if e.IsGateway() {
+			k.owner.name = e.Tunnel.String()
+		} else if pod := n.podFor(e.NextHop().Addr(), e); pod != nil {
 			k.cluster, k.owner = pod.Cluster, objectName{pod.Namespace, cmp.Or(pod.Owner.Name, pod.Name)}
 			if k.ztunnel = n.policySet(pod); pod.HasProxy() {
 				k.inbound = n.Envoy(pod, calls.Inbound)

@@ -49,7 +49,7 @@ type Flow struct {
 	Endpoint *calls.Endpoint
 	// Proxied reports that the server's sidecar has processed the request.
 	Proxied bool
-	// EastWest reports that the connection arrives at an east-west gateway, which passes TLS through.
+	// EastWest reports that the connection arrives at an east-west gateway, which passes TLS or an inner tunnel through.
 	EastWest bool
 	// Balanced is the entry point of a request that has passed a Balancer, or nil.
 	Balanced *EntryPoint
@@ -58,6 +58,7 @@ type Flow struct {
 	assumesAutoMTLS bool       // see withAutoMTLS
 	awaitsGreeting  bool       // see mayAwaitGreeting
 	allocated       netip.Addr // see Network.allocatedAddress
+	crossing        *Crossing  // set from the client's ztunnel to the end of its inner tunnel
 }
 
 // to returns a copy of the flow with another destination.
@@ -178,7 +179,8 @@ func (n *Network) trace(first Hop, flow *Flow) (paths []Path) {
 
 // connect returns the first hop of a connection that leaves a pod, and the flow for that hop.
 func (n *Network) connect(f Flow) (Hop, *Flow) {
-	if f.EastWest = false; n.leavesCluster(f.NextHop()) {
+	f.EastWest = false
+	if f.entersAmbientGateway() || n.leavesCluster(f.NextHop()) {
 		leaving := f
 		leaving.Via, leaving.At = calls.Inbound, nil
 		return CrossCluster, &leaving

@@ -47,6 +47,8 @@ func (n *Network) weighUnknowns(f *Flow, step *Step) {
 	case NoHealthyUpstream:
 		if mayRunElsewhere(f.At, cluster) {
 			step.Outcome = outcomeFor(EndpointsNotInInput)
+		} else if view.SharesGlobalServices() && f.At.proxy.HasDoubleHBONE() && n.mayLackGateway(view, backendOf(cluster).Host) {
+			step.Outcome = outcomeFor(NetworkGatewayUnknown)
 		} else if lacksNodeName(f.At, backendOf(cluster)) {
 			step.Outcome = notModeled("the nodes that the pods run on (internalTrafficPolicy is Local)")
 		}

@@ -27,6 +27,10 @@ type ZtunnelRoute struct {
 	groups   []replicaGroup
 	topology *topology
 	outcome  Outcome // final if there are no endpoints
+
+	crossings map[netip.AddrPort]*Crossing // by the address of the gateway
+	// lacksServiceName is set if ztunnel does not recognize the address as the service's, so that it cannot name it to a gateway.
+	lacksServiceName bool
 }
 
 func (ztunnelHop) forward(n *Network, f *Flow) (branches []branch) {
@@ -46,9 +50,15 @@ func (ztunnelHop) forward(n *Network, f *Flow) (branches []branch) {
 			step.doubt = PlaintextToTLSPort
 		}
 		for _, group := range route.groups {
+			if route.lacksServiceName && group.endpoint.IsGateway() {
+				failed := &Step{Route: route, Object: step.Object, Outcome: outcomeFor(ZtunnelInOtherNetwork)}
+				branches = append(branches, branch{share: route.share * group.share, step: failed})
+				continue
+			}
 			next := *f
 			if next.Destination, next.Endpoint = group.endpoint.Address, group.endpoint; group.endpoint.Tunnel.IsValid() {
-				next.Tunnel = &calls.Tunnel{Address: group.endpoint.Tunnel, Identity: cmp.Or(f.Request.Source.Principal, f.At.Identity())}
+				next.Tunnel = group.endpoint.OpenTunnel(cmp.Or(f.Request.Source.Principal, f.At.Identity()))
+				next.crossing = route.crossings[group.endpoint.Tunnel]
 			}
 			hop, flow := n.connect(next)
 			if _, inCluster := n.resolveEndpoint(f.At, group.endpoint); inCluster {
@@ -68,6 +78,7 @@ func (ztunnelHop) inspect(n *Network, f *Flow, fp *Fingerprint) {
 		fp.addText(string(route.outcome.Reason))
 		for _, group := range route.groups {
 			fp.addText(group.endpoint.Name)
+			route.inspectCrossing(group.endpoint, fp)
 		}
 		n.inspectEndpoints(route.groups, fp)
 		n.inspectNames(f, route.groups, fp)
@@ -124,7 +135,7 @@ func ztunnelProblem(pod *Pod) (outcome Outcome, failed bool) {
 }
 
 func (n *Network) serviceRoutes(z *ztunnelState, svc *wds.Service, to netip.AddrPort) (routes []*ZtunnelRoute) {
-	if w := z.WorkloadAt(to.Addr()); w != nil {
+	if w := z.WorkloadAt(to.Addr()); w != nil || z.inOtherNetwork {
 		return []*ZtunnelRoute{n.sharedAddressRoute(z, svc, w, to)}
 	}
 	const percent = 100
@@ -149,35 +160,38 @@ func (n *Network) serviceRoutes(z *ztunnelState, svc *wds.Service, to netip.Addr
 	case z.hasRemoteEndpoints(svc):
 		route.outcome = notModeled("an ambient east-west gateway")
 	default:
-		n.useService(route, to)
+		n.useService(z, route, to)
+		n.classifyMissingEndpoints(z, route)
 	}
 	return []*ZtunnelRoute{route}
 }
 
 // sharedAddressRoute handles an address that belongs to both a workload and a service. ztunnel finds the workload first, so it skips
 // the service's waypoint. It still selects among the service's endpoints, but passes the connection through if there are none.
+// The same happens, without a workload, if ztunnel looks for the service in another network than that of its pods.
 func (n *Network) sharedAddressRoute(z *ztunnelState, svc *wds.Service, w *wds.Workload, to netip.AddrPort) *ZtunnelRoute {
-	route := &ZtunnelRoute{Service: svc, Workload: w, share: 1}
-	switch endpoints, _ := serviceEndpoints(svc, to); {
+	route := &ZtunnelRoute{Service: svc, Workload: w, share: 1, lacksServiceName: true}
+	endpoints, _ := serviceEndpoints(svc, to)
+	switch endpoints = z.withOtherNetworks(route, svc, to, endpoints); {
 	case len(endpoints) == 0 || svc.LoadBalancing.Mode == wds.Passthrough:
 		n.passThrough(route, to)
 	case svc.Endpoints[0].Waypoint != nil:
 		n.useWaypoint(z, route, svc.Endpoints[0].Waypoint, to)
 	default:
-		n.useService(route, to)
+		n.useService(z, route, to)
 	}
 	return route
 }
 
 // useService completes a route with the endpoints of its service.
-func (n *Network) useService(route *ZtunnelRoute, to netip.AddrPort) {
+func (n *Network) useService(z *ztunnelState, route *ZtunnelRoute, to netip.AddrPort) {
 	svc, failure := route.Service, NoEndpoints
 	if _, defined := ztunnelTargetPort(svc.Ports, to.Port()); !defined {
 		failure = NoServicePort
 	}
 	endpoints, locations := serviceEndpoints(svc, to)
 	route.backend, route.topology = Backend{Host: svc.Hostname, Port: int(to.Port())}, n.ztunnelTopology(svc, endpoints, locations)
-	n.setEndpoints(route, failure, endpoints...)
+	n.setEndpoints(route, failure, z.withOtherNetworks(route, svc, to, endpoints)...)
 }
 
 func (n *Network) ztunnelTopology(svc *wds.Service, endpoints []calls.Endpoint, locations []wds.Location) *topology {
@@ -213,6 +227,7 @@ func (n *Network) useWaypoint(z *ztunnelState, route *ZtunnelRoute, waypoint *wd
 	}
 	if route.Waypoint = waypoint.Gateway; svc != nil {
 		route.topology = n.ztunnelTopology(svc, endpoints, locations)
+		endpoints = z.withOtherNetworks(route, svc, to, endpoints)
 	}
 	n.setEndpoints(route, WaypointUnavailable, endpoints...)
 }
@@ -225,7 +240,8 @@ func (n *Network) setEndpoints(route *ZtunnelRoute, failure Reason, endpoints ..
 	}
 }
 
-// serviceEndpoints returns the healthy endpoints of a service port, and their locations (ztunnel src/state.rs, load_balance).
+// serviceEndpoints returns the healthy endpoints of a service port in the local network, and their locations
+// (ztunnel src/state.rs, load_balance).
 func serviceEndpoints(svc *wds.Service, to netip.AddrPort) (endpoints []calls.Endpoint, locations []wds.Location) {
 	defaultPort, _ := ztunnelTargetPort(svc.Ports, to.Port())
 	for _, w := range svc.Endpoints {
@@ -240,7 +256,11 @@ func serviceEndpoints(svc *wds.Service, to netip.AddrPort) (endpoints []calls.En
 			port = mesh.HBONEPort
 		}
 		if port != 0 && svc.Uses(w) && (len(w.Addresses) > 0 || w.Hostname != "") {
-			endpoints = append(endpoints, workloadEndpoint(w, netip.AddrPortFrom(addressLike(w, to.Addr()), port)))
+			endpoint := workloadEndpoint(w, netip.AddrPortFrom(addressLike(w, to.Addr()), port))
+			if svc.Global {
+				endpoint.Message = endpointMessage(w)
+			}
+			endpoints = append(endpoints, endpoint)
 			locations = append(locations, wds.Location{Locality: *cmp.Or(w.Locality, &wds.Locality{}), Node: w.Node})
 		}
 	}

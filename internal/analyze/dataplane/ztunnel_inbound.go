@@ -33,8 +33,11 @@ func (ztunnelInboundHop) forward(n *Network, f *Flow) []branch {
 	if outcome, failed := ztunnelProblem(f.At); failed {
 		return []branch{{share: 1, step: &Step{Outcome: outcome}}}
 	}
-	if f.From != nil && f.From.Cluster != f.At.Cluster {
-		return []branch{{share: 1, step: &Step{Outcome: notModeled("ambient mode across clusters")}}}
+	if f.From != nil && f.From.Cluster != f.At.Cluster && !f.From.view.SharesGlobalServices() {
+		return finishUnmodeled("ambient mode across clusters")
+	}
+	if ended := f.checkCrossing(); ended != nil {
+		return ended
 	}
 	a := &Authorization{Policies: n.ZtunnelPolicies(f.At), Connection: wds.Connection{Source: f.Source.Addr(), Destination: f.Destination}}
 	if f.Tunnel != nil {
@@ -67,6 +70,9 @@ func (ztunnelInboundHop) inspect(n *Network, f *Flow, fp *Fingerprint) {
 	fp.addText(string(outcome.Reason))
 	fp.add(set.digest)
 	addValue(fp, f.Destination)
+	if f.Tunnel != nil && f.Tunnel.Authority != "" { // see checkCrossing
+		fp.addText(f.At.Identity())
+	}
 	fp.addConditions(set.conditions...)
 	Container.inspect(n, f, fp)
 }

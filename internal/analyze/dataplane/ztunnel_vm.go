@@ -11,7 +11,7 @@ import (
 
 // WorkloadEntryAt returns the WorkloadEntry that ztunnel knows at an address. It returns nil without ambient mode.
 func (n *Network) WorkloadEntryAt(address netip.Addr) *snapshot.Meta {
-	view := ambientView(n.Mesh.Views)
+	view := n.ztunnelView()
 	if view.Ambient == nil || len(view.Ambient.WorkloadEntries) == 0 {
 		return nil
 	}
@@ -28,7 +28,7 @@ func (n *Network) plaintextAtVM(f *Flow) Reason {
 	if vm == nil || f.Tunnel != nil {
 		return ""
 	}
-	z := n.ztunnelState(ambientView(n.Mesh.Views))
+	z := n.ztunnelState(n.ztunnelView())
 	entry := snapshot.Find(z.view.Home.Snapshot.WorkloadEntries, vm.Key())
 	authorizes := func(p *wds.Authorization) bool { return p.Source != nil && p.Source.Kind == "AuthorizationPolicy" }
 	switch {

@@ -59,6 +59,8 @@ func actorOf(step *dataplane.Step) string {
 		return "workload " + name
 	case pod.IsGateway():
 		return "gateway " + name
+	case pod.IsAmbientGateway():
+		return "east-west gateway " + name
 	case pod.IsWaypoint():
 		return "waypoint " + name
 	}

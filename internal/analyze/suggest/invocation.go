@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
 )
@@ -27,6 +28,12 @@ func newInvocation(ctx context.Context, b *baseline, o Options) *invocation {
 	if b.snap.Partial != "" {
 		text := "only namespace " + b.snap.Partial + " was read, so the routes and policies of other namespaces are unknown"
 		report.Gaps = append(report.Gaps, result.Gap{Kind: result.Unread, All: true, Text: text})
+	}
+	if slices.ContainsFunc(b.current.Mesh().Views, func(view *mesh.View) bool { return view.Flags.AmbientMultiNetwork }) {
+		report.Gaps = append(slices.Clip(report.Gaps), result.Gap{
+			Kind: result.Unmodelled, Code: "ambient-multi-network", All: true, Blocks: result.BlocksRequests,
+			Text: "AMBIENT_ENABLE_MULTI_NETWORK is true, but suggest does not consider the requests between ambient clusters",
+		})
 	}
 	return &invocation{Options: o, ctx: ctx, report: report}
 }

@@ -26,6 +26,9 @@ func Fields(message any) map[string]any {
 			"waypoint": m.Waypoint.String(), "capacity": float64(m.Capacity),
 			"services": services, "authorization_policies": join(m.AuthorizationPolicies),
 		}
+		if m.NetworkGateway != nil {
+			fields["network_gateway"] = m.NetworkGateway.Address
+		}
 		if l := m.Locality; l != nil {
 			fields["locality"] = strings.TrimRight(l.Region+"/"+l.Zone+"/"+l.Subzone, "/")
 		}
@@ -39,6 +42,9 @@ func Fields(message any) map[string]any {
 				"mode":          [...]string{"UNSPECIFIED_MODE", "STRICT", "FAILOVER", "PASSTHROUGH"}[m.LoadBalancing.Mode],
 				"health_policy": choose(m.LoadBalancing.AllowUnhealthy, "ALLOW_ALL", "ONLY_HEALTHY"),
 			},
+		}
+		if m.merged != nil {
+			fields["addresses"] = join(m.merged)
 		}
 	case *Authorization:
 		groups := []any{}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
 // List is all resources of one type, as a report shows them.
@@ -118,6 +119,13 @@ func (l *Lister) digest(encoded []byte) result.Digest {
 // workloadReasons names the object that defines a workload, followed by the objects that the workload lists.
 func (l *Lister) workloadReasons(w *Workload) []result.ReasonID {
 	source := w.Source.Ref()
+	if w.NetworkGateway != nil {
+		ids := l.because(nil, "AMC-5", w.Services[0].Service.Source.Ref(), "the Service is global, and has workloads in network "+w.Network)
+		return l.because(ids, "AMC-4", source, "this east-west gateway leads to network "+w.Network)
+	}
+	if source.Kind == snapshot.GatewayKind {
+		return l.because(nil, "AMC-4", source, "this east-west gateway leads to network "+w.Network)
+	}
 	if w.Pod != nil {
 		source.Kind, source.Name = mesh.OwnerOf(w.Pod)
 	}

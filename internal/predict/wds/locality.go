@@ -56,3 +56,9 @@ func NodeLocality(node *snapshot.Node) Locality {
 	}
 	return Locality{node.Labels[corev1.LabelTopologyRegion], node.Labels[corev1.LabelTopologyZone], node.Labels["topology.istio.io/subzone"]}
 }
+
+// UsesOtherNetworks reports whether ztunnel selects the workloads that stand for other networks. They have no node or locality,
+// and every preference that istiod sends for failover starts with the network.
+func (lb *LoadBalancing) UsesOtherNetworks(hasLocalEndpoints bool) bool {
+	return lb.Mode != Strict && (lb.Mode != Failover || !hasLocalEndpoints)
+}

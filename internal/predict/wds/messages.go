@@ -30,8 +30,12 @@ type Service struct {
 	Source    *snapshot.Meta
 	Model     *mesh.Service
 	Endpoints []*Workload // healthy or not, by UID
+	Global    bool        // other clusters supply endpoints
+	// UnreachableNetworks have workloads of a global Service, but no gateway.
+	UnreachableNetworks []string
 
-	name string
+	name   string
+	merged []NetworkAddress // replaces Addresses if several clusters define the Service
 }
 
 // Port maps a service port to a target port.
@@ -115,6 +119,7 @@ type Template struct {
 	HostNetwork                      bool
 	Capacity                         uint32
 	Waypoint                         *GatewayAddress
+	NetworkGateway                   *mesh.AmbientGateway // set if the workload represents the endpoints of another network
 	ApplicationTunnel                *mesh.InboundBinding
 	Services                         []ServicePorts // by resource name
 	AuthorizationPolicies            []string       // resource names

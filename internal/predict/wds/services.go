@@ -39,7 +39,8 @@ func (b *builder) newService(model *mesh.Service) *Service {
 		Name: model.ObjectName, Namespace: model.Namespace, Hostname: model.Host, Network: b.view.Ambient.Network,
 		Waypoint: b.addressOf(binding.Waypoint), IngressUseWaypoint: binding.Ingress && behaviors.ServiceIngressField,
 		LoadBalancing: b.loadBalancing(model), NamespaceOnly: model.Visibility == mesh.NamespaceOnly,
-		Source: model.Object(), Model: model, name: model.Namespace + "/" + model.Host,
+		Global: b.view.SharesGlobalServices() && b.view.IsGlobal(model), Source: model.Object(), Model: model,
+		name: model.Namespace + "/" + model.Host,
 	}
 	if binding.Canary != nil {
 		s.WeightedWaypoints = []WeightedWaypoint{{s.Waypoint, 100 - binding.CanaryWeight}, {b.addressOf(binding.Canary), binding.CanaryWeight}}

@@ -62,6 +62,10 @@ func build(view *mesh.View) *Config {
 	sortByName(b.Authorizations)
 	b.addServices()
 	b.addWorkloads()
+	if view.SharesGlobalServices() {
+		b.addClusters()
+	}
+	b.indexWorkloads()
 	return b.Config
 }
 

@@ -89,6 +89,7 @@ func (w *Workload) AppendTo(buffer []byte) []byte {
 	e.texts(16, w.AuthorizationPolicies...)
 	e.flag(17, w.Unhealthy)
 	e.text(18, w.ClusterID)
+	e.networkGateway(19, w.NetworkGateway)
 	e.text(20, w.UID)
 	e.text(21, w.Hostname)
 	for _, served := range w.Services {
@@ -123,8 +124,8 @@ func (s *Service) Marshal() []byte {
 	e.text(1, s.Name)
 	e.text(2, s.Namespace)
 	e.text(3, s.Hostname)
-	for _, prefix := range s.Addresses {
-		e.networkAddress(4, s.Network, prefix)
+	for _, address := range s.AllAddresses() {
+		e.networkAddress(4, address.Network, address.Prefix)
 	}
 	e.ports(5, s.Ports)
 	e.texts(6, s.SubjectAltNames...)
@@ -170,11 +171,22 @@ func (e *encoder) networkAddress(field protowire.Number, network string, prefix 
 }
 
 func (e *encoder) gateway(field protowire.Number, g *GatewayAddress) {
+	if g != nil {
+		e.gatewayAddress(field, g, mesh.HBONEPort)
+	}
+}
+
+func (e *encoder) networkGateway(field protowire.Number, g *mesh.AmbientGateway) {
 	if g == nil {
 		return
 	}
+	ip, _ := netip.ParseAddr(g.Address) // not valid for a DNS name
+	e.gatewayAddress(field, &GatewayAddress{Namespace: g.Namespace, Hostname: g.Address, Network: g.Network, Address: ip}, g.TunnelPort())
+}
+
+func (e *encoder) gatewayAddress(field protowire.Number, g *GatewayAddress, port int) {
 	e.message(field, func() {
-		e.number(3, mesh.HBONEPort) // protobuf-go writes a oneof after the other fields
+		e.number(3, uint32(port)) // protobuf-go writes a oneof after the other fields
 		if g.Address.IsValid() {
 			e.networkAddress(2, g.Network, netip.PrefixFrom(g.Address, g.Address.BitLen()))
 			return

@@ -35,6 +35,10 @@ func (b *builder) addWorkloads() {
 	for entry, services := range hosts {
 		b.addServiceEntry(entry, services)
 	}
+}
+
+// indexWorkloads sorts the workloads, and finds them by service and by address.
+func (b *builder) indexWorkloads() {
 	sortByName(b.Workloads)
 	for _, w := range b.Workloads {
 		for _, served := range w.Services {
@@ -52,11 +56,15 @@ func (b *builder) addWorkloads() {
 }
 
 func (b *builder) baseTemplate(namespace string) *Template {
-	t := &Template{Namespace: namespace, Network: b.view.Ambient.Network, ClusterID: b.cluster}
+	return &Template{Namespace: namespace, Network: b.view.Ambient.Network, ClusterID: b.cluster, TrustDomain: b.trustDomain()}
+}
+
+// trustDomain is empty for the default.
+func (b *builder) trustDomain() string {
 	if domain := b.view.Config.GetTrustDomain(); domain != "cluster.local" {
-		t.TrustDomain = domain
+		return domain
 	}
-	return t
+	return ""
 }
 
 // newTemplate sets the fields that depend on an object's labels and annotations.
