@@ -7,7 +7,9 @@ import (
 	"google.golang.org/protobuf/types/known/structpb"
 	networking "istio.io/api/networking/v1alpha3"
 
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/patchcontext"
 )
 
 // diversion describes the directions in which EnvoyFilters can make a sidecar's traffic depend on something that an audit
@@ -23,7 +25,7 @@ func (cache diversions) of(filters []*snapshot.EnvoyFilter) (all diversion) {
 		if !known {
 			for _, p := range filter.Spec.GetConfigPatches() {
 				context := p.GetMatch().GetContext()
-				if context != networking.EnvoyFilter_GATEWAY && namesDestination(structpb.NewStructValue(p.GetPatch().GetValue())) {
+				if patchcontext.Selects(context, mesh.SidecarProxy) && namesDestination(structpb.NewStructValue(p.GetPatch().GetValue())) {
 					d.any, d.outbound = true, d.outbound || context != networking.EnvoyFilter_SIDECAR_INBOUND
 				}
 			}

@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/xds/patch"
 	"github.com/mesh-audit/mesh-audit/audit/xds/run"
+	"github.com/mesh-audit/mesh-audit/internal/model/patchcontext"
 	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
 )
 
@@ -92,7 +93,7 @@ func (f *Finder) Filters(sidecar *mesh.Proxy) []*snapshot.EnvoyFilter {
 		for _, p := range set.Of(networking.EnvoyFilter_ApplyTo(kind)) {
 			onlyDefines := p.ApplyTo == networking.EnvoyFilter_EXTENSION_CONFIG ||
 				p.ApplyTo == networking.EnvoyFilter_CLUSTER && p.Operation == networking.EnvoyFilter_Patch_ADD
-			if !onlyDefines && p.Match.GetContext() != networking.EnvoyFilter_GATEWAY {
+			if !onlyDefines && patchcontext.Selects(p.Match.GetContext(), mesh.SidecarProxy) {
 				effective[p.Filter] = true
 			}
 		}

@@ -38,8 +38,7 @@ func (x *meshIndex) indexFilterClients(r *resource, spec *networking.EnvoyFilter
 		x.addClientConfig(r.ref.Namespace, nil)
 	}
 	callsService := func(patch *networking.EnvoyFilter_EnvoyConfigObjectPatch) bool {
-		isForSidecars := patch.GetMatch().GetContext() != networking.EnvoyFilter_GATEWAY
-		return isForSidecars && strings.Contains(patch.GetPatch().GetValue().String(), "outbound|")
+		return isSidecarPatch(patch) && strings.Contains(patch.GetPatch().GetValue().String(), "outbound|")
 	}
 	if slices.ContainsFunc(spec.GetConfigPatches(), callsService) {
 		x.addCaller(r, selector)
