@@ -129,6 +129,8 @@ func TestEditOfProxySettingsNamesPendingSetting(t *testing.T) {
 		{strings.Replace(shopProxyConfig(""), "environmentVariables: {}", "concurrency: 3", 1)},
 	} {
 		expectVerdict(t, plugin.ExitYes, suspectsDNSCapture, "--base", writeMesh(t, cluster), "-f", writeMesh(t, edit))
+		const namesEdit = `assumed: (ConfigMap|ProxyConfig) \S+ \S+ the new pods get settings`
+		expectVerdict(t, plugin.ExitYes, namesEdit, "--base", writeMesh(t, cluster), "-f", writeMesh(t, edit), "--all")
 	}
 }
 

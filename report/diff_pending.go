@@ -14,7 +14,7 @@ const namedSettings = 6
 // restartFix is editFix, except that it names the settings of an earlier change that an edit activates by starting pods.
 // The edit comes first, unless such a setting is the likelier cause.
 func (v *diffView) restartFix(calls []*result.CallChange) string {
-	pending := map[string][]string{} // by workload
+	pending := map[string][]string{} // by edited resource
 	for i := range v.Gaps {
 		if gap := &v.Gaps[i]; gap.Code == effect.PendingSettingsCode && gap.Side != "base" {
 			pending[refName(gap.Object)] = append(pending[refName(gap.Object)], gap.Facts...)
@@ -26,7 +26,7 @@ func (v *diffView) restartFix(calls []*result.CallChange) string {
 		isExplained := v.onlyStartsPods(c)
 		for _, id := range c.Causes {
 			if in := v.inputs[id]; in != nil {
-				activated := pending[refName(restartedBy(in))]
+				activated := pending[refName(in.Ref())]
 				settings = append(settings, activated...)
 				isExplained = isExplained && len(activated) > 0
 			}
@@ -48,14 +48,6 @@ func (v *diffView) restartFix(calls []*result.CallChange) string {
 	}
 	verb, rest, _ := strings.Cut(v.editFix(others), " ")
 	return "Check " + subject + " If that is not the cause, " + strings.ToLower(verb) + " " + rest
-}
-
-// restartedBy returns the object of the effect.PendingSettings that an edit can activate.
-func restartedBy(in *result.Input) result.Ref {
-	if slices.Contains([]string{"ConfigMap", "ProxyConfig", "EnvoyFilter"}, in.Ref().Kind) {
-		return result.Ref{}
-	}
-	return in.Ref()
 }
 
 // onlyStartsPods reports whether all causes of a failure replace or add pods of existing workloads, without an edit that the mesh sees.
