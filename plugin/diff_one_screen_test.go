@@ -152,6 +152,19 @@ func TestRowsOmitAssumedService(t *testing.T) {
 	}
 }
 
+// The route applies only to the sidecar in books. The one in shop only seems to gain the Service.
+func TestAssumedServiceIsMarked(t *testing.T) {
+	routedTo := func(destination string) string {
+		route := meshtest.Object("VirtualService", "books/desk", "hosts: [desk]", "exportTo: [.]",
+			"http: [{route: [{destination: {"+destination+"}}]}]")
+		return writeMesh(t, []string{meshtest.Namespaces("books", "shop") + bookService("desk", "localhost") +
+			meshtest.Workload{Name: "shop/web"}.String() + route})
+	}
+	base, head := routedTo("host: desk"), routedTo("host: front.other.svc.cluster.local, port: {number: 3000}")
+	expectVerdict(t, noVerdict, `1 of 2 proxies changes.*cluster outbound\|3000\|\|front\S+ \(assumed Service\)`, base, head, "--all")
+	expectVerdict(t, noVerdict, `"onlyAssumed": 1,.*"assumed": true`, base, head, "-o", "json")
+}
+
 func TestNewFragmentIsReported(t *testing.T) {
 	mesh := meshtest.Namespaces("books") + bookService("desk", "localhost")
 	directory := func(text string) string {

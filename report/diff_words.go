@@ -98,6 +98,9 @@ func describe(c *result.Change) string {
 	if unseen.IsAnyService(c.Service, "") {
 		return "configuration for " + unseen.Reword(c.Service)
 	}
+	if c.Assumed {
+		return unseen.Reword(describeResource(c)) + " (assumed Service)"
+	}
 	return unseen.Reword(describeResource(c))
 }
 

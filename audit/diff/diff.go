@@ -318,6 +318,7 @@ func (c *comparer) finish() {
 			out.Inputs[i].Proxies += c.pairs[p].running()
 		}
 	}
+	c.markAssumedServices()
 	c.countChanges()
 	c.countOneSided()
 	c.order()

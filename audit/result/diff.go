@@ -117,6 +117,8 @@ type DiffSummary struct {
 	AssumedSidecars int `json:"assumedSidecars,omitempty"`
 	// Number of assumed sidecars whose configuration changes.
 	AssumedChanged int `json:"assumedChanged,omitempty"`
+	// Number of changed proxies whose changes are all marked as assumed, and whose size stays the same.
+	OnlyAssumed int `json:"onlyAssumed,omitempty"`
 	// Number of proxies with a configuration change that breaks requests. The report's "calls" field lists the requests.
 	Lose int `json:"lose"`
 	// LoseUnused counts proxies that lose configuration without breaking a request.
@@ -340,6 +342,9 @@ type Change struct {
 	Sees string `json:"sees,omitempty"`
 	// True if configuration is removed, but no analyzed request fails as a result.
 	Harmless bool `json:"harmless,omitempty"`
+	// True if the configuration is for a Service that is only assumed to exist, and that only one side has a route to.
+	// The change neither creates nor deletes that Service.
+	Assumed bool `json:"assumed,omitempty"`
 	// Folded is set if this change stands for many. Reports list each of them.
 	Folded *FoldedChanges `json:"-"`
 }

@@ -13,6 +13,7 @@ import (
 // The size of an assumed sidecar includes the servers, so that importing a namespace is growth.
 func omitAssumedServers(computed *audit.Computation, selected audit.Selection) error {
 	a, snap := computed.Audit, computed.Mesh().Snapshot
+	placeholder.MarkComparisonServices(snap, a.Services)
 	if !slices.ContainsFunc(a.Proxies, func(p result.Proxy) bool { return p.AssumedFor == "" }) {
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 	networking "istio.io/api/networking/v1alpha3"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
@@ -35,4 +36,20 @@ func Counted(s *snapshot.Snapshot) *snapshot.Snapshot {
 	})
 	out.Pods = slices.DeleteFunc(slices.Clone(s.Pods), func(pod snapshot.Pod) bool { return unseen.IsSidecar(&pod) })
 	return &out
+}
+
+// MarkComparisonServices sets OnlyInComparison for the services of a snapshot's prediction.
+func MarkComparisonServices(s *snapshot.Snapshot, services []result.Service) {
+	isMarked := map[snapshot.Key]bool{}
+	for i := range s.WorkloadEntries {
+		if entry := &s.WorkloadEntries[i]; entry.Placeholder() && entry.Labels[unseen.ComparisonLabel] != "" {
+			key := serviceKey(entry.Namespace, entry.Name)
+			service := snapshot.Find(s.Services, key)
+			isMarked[key] = service != nil && service.Placeholder()
+		}
+	}
+	for i := range services {
+		ref := services[i].Ref
+		services[i].OnlyInComparison = isMarked[snapshot.Key{Kind: ref.Kind, Namespace: ref.Namespace, Name: ref.Name}]
+	}
 }

@@ -10,6 +10,6 @@ const (
 	DefaultValuesTopic   result.GapTopic = "default-values"   // rendered, although no release refers to it
 	AssumedValuesTopic   result.GapTopic = "assumed-values"   // rendered, although the input lacks some of its values
 	AssumedGatewayTopic  result.GapTopic = "assumed-gateway"
-	AssumedServiceTopic  result.GapTopic = "assumed-service" // if the sizes omit the Service, its fact is NAME.NAMESPACE
+	AssumedServiceTopic  result.GapTopic = "assumed-service"
 	AssumedJWKSTopic     result.GapTopic = "assumed-jwks"
 )
