@@ -98,6 +98,7 @@ func inTurns(list []*finding) []*finding {
 func (p *Pass) reportDeadEnd(f result.Finding, d *deadEnd, touched ...*result.Group) *finding {
 	reported := p.Report(f, touched...)
 	reported.dead = d
+	reported.related = append(reported.related, d.causes[0].Object)
 	return reported
 }
 

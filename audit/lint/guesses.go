@@ -3,9 +3,11 @@ package lint
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/audit/cause"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
@@ -133,7 +135,7 @@ func (c assumedChart) deploys(meta *snapshot.Meta) bool {
 	return release.Kind != c.Object.Kind || release.Name == c.Object.Name
 }
 
-// involves reports whether a chart renders the finding's resource, its cause, all affected workloads, or what it reports as missing.
+// involves reports whether a chart renders the finding's resource, a related one, all affected workloads, or what it reports as missing.
 func (p *Pass) involves(f *finding, chart assumedChart) bool {
 	deploys := func(ref result.Ref) bool { return chart.deploys(p.metaOf(ref)) }
 	deploysWorkload := func(g *result.Group) bool {
@@ -141,8 +143,14 @@ func (p *Pass) involves(f *finding, chart assumedChart) bool {
 		owner := inventory.WorkloadOf(pod)
 		return deploys(result.Ref{Kind: owner.Kind, Namespace: owner.Namespace, Name: owner.Name, Cluster: pod.Cluster})
 	}
-	deploysCause := f.dead != nil && deploys(f.dead.causes[0].Object)
-	return deploys(f.Object) || deploysCause || f.affectsOnly(deploysWorkload) || f.missing != nil && p.mayDeploy(chart, f.missing)
+	deploysResource := deploys(f.Object) || slices.ContainsFunc(f.related, deploys)
+	deploysProxies := !f.failsAtAnyProxy() && f.affectsOnly(deploysWorkload)
+	return deploysResource || deploysProxies || f.missing != nil && p.mayDeploy(chart, f.missing)
+}
+
+// failsAtAnyProxy reports whether a route names a host, port or subset that does not exist, wherever its proxies run.
+func (f *finding) failsAtAnyProxy() bool {
+	return f.dead != nil && slices.Contains([]string{cause.UnknownHost, cause.UnknownPort, cause.UnknownSubset}, f.dead.causes[0].Word)
 }
 
 // mayDeploy reports whether a chart would create a missing resource in another namespace, or with another release name.
@@ -155,7 +163,8 @@ func (p *Pass) mayDeploy(chart assumedChart, missing *missingResource) bool {
 	}
 	for _, table := range snap.Tables() {
 		for meta := range table.All() {
-			isNamesake := meta.Kind == missing.key.Kind && strings.Contains("-"+missing.key.Name+"-", "-"+meta.Name+"-")
+			withoutRelease := strings.TrimPrefix(meta.Name, path.Base(chart.Object.Name)+"-")
+			isNamesake := meta.Kind == missing.key.Kind && strings.Contains("-"+missing.key.Name+"-", "-"+withoutRelease+"-")
 			if isNamesake && chart.deploys(meta) {
 				return true
 			}

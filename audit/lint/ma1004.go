@@ -52,6 +52,7 @@ var subsetUndefined = &Rule{
 				Cause:   definedSubsets(subsetsOf(view, l.host)), Assumed: p.isAssumedService(view, l.host),
 			}, first[l], groups[l]...)
 			reported.subjects = slices.Sorted(slices.Values(subsets[l]))
+			reported.related = append(reported.related, namesakeRules(view, l.host)...)
 		}
 		for a := range p.aims() {
 			defined := subsetsOf(a.view, a.GetHost())
@@ -65,6 +66,7 @@ var subsetUndefined = &Rule{
 					Message: fmt.Sprintf("no DestinationRule defines subset %s of %s", a.GetSubset(), a.GetHost()),
 					Cause:   definedSubsets(defined),
 				})
+				reported.related = namesakeRules(a.view, a.GetHost())
 				if len(defined) == 0 && len(a.view.ServicesByHost(a.GetHost())) == 0 { // the rule might be stored with the Service
 					reported.missing = missingHost(a.GetHost())
 				}
@@ -83,6 +85,17 @@ func (p *Pass) knowsSubsets(d *deadEnd) bool {
 	}
 	_, isBackend := inventory.AssumedBackend(p.Mesh.Snapshot, d.Host)
 	return !isBackend || d.causes[0].Object.Kind == "DestinationRule"
+}
+
+// namesakeRules returns the DestinationRules for a Service's name in any namespace.
+func namesakeRules(view *mesh.View, host string) (rules []result.Ref) {
+	name, _, _ := strings.Cut(host, ".")
+	for _, rule := range view.DestinationRules {
+		if strings.HasPrefix(rule.Spec.GetHost()+".", name+".") {
+			rules = append(rules, rule.Ref())
+		}
+	}
+	return rules
 }
 
 func definedSubsets(defined []string) string {

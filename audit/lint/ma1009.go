@@ -151,8 +151,22 @@ func (p *Pass) mismatches(view *mesh.View, setting map[string]*destinationRule, 
 		}
 	}
 	for _, m := range order {
-		p.Report(m.finding(p), m.groups...)
+		p.Report(m.finding(p), m.groups...).related = peerAuthenticationsOf(m.end.Last().Proxy)
 	}
+}
+
+// peerAuthenticationsOf returns the policies that decide whether a server requires mTLS. The server can be nil.
+func peerAuthenticationsOf(server *mesh.Proxy) (policies []result.Ref) {
+	if server == nil {
+		return nil
+	}
+	for _, policy := range server.View.Policies.PeerAuthentications {
+		isInScope := policy.Namespace == server.Namespace || policy.Namespace == server.View.RootNamespace
+		if isInScope && includes(server.Pod.Labels, policy.Spec.GetSelector().GetMatchLabels()) {
+			policies = append(policies, policy.Ref())
+		}
+	}
+	return policies
 }
 
 // tlsSuspect reports whether a cluster has explicit TLS settings or bypasses the server's sidecar, and returns those settings.

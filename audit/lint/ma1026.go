@@ -51,7 +51,7 @@ var tokenNotChecked = &Rule{
 					if denies {
 						f.Message = fmt.Sprintf("DENY rule that uses %s also denies requests with a valid JWT", what)
 					}
-					p.Report(f, touched...)
+					p.Report(f, touched...).related = readersInAnyNamespace(p.Proxy(touched[0]))
 				}
 			}
 		}
@@ -66,6 +66,16 @@ func readers(proxy *mesh.Proxy) (out []*snapshot.Config[*security.RequestAuthent
 		}
 	}
 	return out
+}
+
+// readersInAnyNamespace returns the RequestAuthentications whose selector matches a proxy's labels.
+func readersInAnyNamespace(proxy *mesh.Proxy) (policies []result.Ref) {
+	for _, r := range proxy.View.Policies.RequestAuthentications {
+		if includes(proxy.Pod.Labels, r.Spec.GetSelector().GetMatchLabels()) {
+			policies = append(policies, r.Ref())
+		}
+	}
+	return policies
 }
 
 // issuersFor are those whose tokens a proxy reads.

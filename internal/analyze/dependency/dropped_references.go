@@ -9,7 +9,7 @@ import (
 )
 
 // KeepReference is the next step for a cluster that the gateway cluster filter drops.
-const KeepReference = "Upgrade to Istio 1.30.6, 1.31.2 or later, or add a route to the host on that gateway."
+const KeepReference = "Add a route to the host on that gateway, or upgrade Istio. The fix is in 1.30.6 and 1.31.2."
 
 // DroppedReference explains why a gateway loses a cluster that an annotation exempts from the gateway cluster filter.
 func DroppedReference(gateway *mesh.Proxy) string {
