@@ -193,12 +193,13 @@ func checkExample(t *testing.T, text string, d *result.Diff) {
 	if shown != highest {
 		t.Errorf("the example has rank %d, want %d:\n%s", shown, highest, text)
 	}
-	if clients := regexp.MustCompile(`client: (\S+/\S+) .*?from: (?:.*? including )??(\S+/\S+) before`).FindStringSubmatch(text); clients != nil {
-		if clients[1] != clients[2] {
-			t.Errorf("the example has two clients, %s and %s:\n%s", clients[1], clients[2], text)
-		}
+	clients := exampleClients.FindStringSubmatch(text)
+	if clients != nil && clients[1] != clients[2] {
+		t.Errorf("the example has two clients, %s and %s:\n%s", clients[1], clients[2], text)
 	}
 }
+
+var exampleClients = regexp.MustCompile(`New failures .*?client: (\S+/\S+) .*?from: (?:.*? including )??(\S+/\S+) before`)
 
 // countedEdits matches the counts of edits, but not those of resources or workloads.
 var countedEdits = regexp.MustCompile(`(?:\)|from [A-Z]\w+ \S+ [A-Z]\w+ \S+) and (\d+) more(?: [^w]|[.;])|(\d+) more cause`)
@@ -275,6 +276,42 @@ func TestFailuresHaveOneOrder(t *testing.T) {
 	expectText(t, storeText(t, base, head, "--fail-on", "lost", "-o", "markdown"), next,
 		`New failures .*GET http://taxes.*GET http://archive.*<summary>2 more causes.*GET http://media.*GET http://basket`)
 	expectText(t, storeText(t, base, base.with(telemetryOutage, knownOutage), "--fail-on", "lost"), `GET http://taxes\.billing`)
+}
+
+func TestWholeHostAndDenialComeFirst(t *testing.T) {
+	const withLegacyPath = "hosts: [ads.example], gateways: [edge/door], http: [{match: [{uri: {prefix: /old}}], " +
+		"route: [{destination: {host: archive.billing.svc.cluster.local}}]}, {route: [{destination: {host: ads}}]}]"
+	base := newStore().with(storeEdit{"VirtualService store/ads", withLegacyPath})
+	expectText(t, storeText(t, base, base.with(unknownOutage, publicOutage)),
+		`New failures .*GET http://www\.example/ .*Also: ads\.example:80/old, archive\.billing`)
+	denial := storeEdit{"AuthorizationPolicy edge/lock", "action: DENY, rules: [{to: [{operation: {hosts: ['www.example*']}}]}]"}
+	expectText(t, storeText(t, base, base.with(publicShare, denial)), `Restricted access .* New failures`)
+	expectText(t, storeText(t, base, base.with(publicOutage, storeEdits[len(storeEdits)-1])), `New failures .* Restricted access`)
+}
+
+func TestRouteIsNoCauseOfTracingFields(t *testing.T) {
+	base := newStore()
+	timeout := storeEdit{"VirtualService store/www", strings.Replace(routeToSite, "{route", "{timeout: 5s, route", 1) + "gateways: [edge/door]"}
+	d := storeReport(t, base, base.with(telemetryOutage, timeout))
+	route := d.Inputs[slices.IndexFunc(d.Inputs, func(in result.Input) bool { return in.Ref().Kind == "VirtualService" })].ID
+	types := map[string]bool{}
+	for _, c := range d.Changes {
+		types[c.Type] = types[c.Type] || slices.Contains(c.Inputs, route)
+	}
+	if isCause, isChanged := types["lds"]; !types["rds"] || !isChanged || isCause {
+		t.Errorf("whether the route changes each type: %v, want only rds", types)
+	}
+}
+
+func TestSidecarFixBesideExclusionsAndPorts(t *testing.T) {
+	base := newStore()
+	withEgress := func(listener string) string {
+		return storeText(t, base, base.with(storeEdit{"Sidecar store/default", "egress: [" + listener + "]"}), "--fail-on", "lost")
+	}
+	expectText(t, withEgress("{hosts: ['*/*', '~billing/*']}"), `excludes the service`, `!fix:`)
+	expectText(t, withEgress("{hosts: [./*, tools/*, '~edge/*']}"), `does not import 3 hosts`)
+	expectText(t, withEgress("{port: {number: 81, name: http, protocol: HTTP}, hosts: [./*]}"),
+		`Add this to spec\.egress of the Sidecar: - hosts: - billing/invoices\S+ - billing/refunds\S+ - billing/taxes\S+ - store/basket`)
 }
 
 func TestRowsNameFailingProxiesAndCauses(t *testing.T) {

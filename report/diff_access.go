@@ -186,7 +186,10 @@ func (v *diffView) accessSummary(a *result.AccessChange, most int) string {
 	}
 	calls := v.callsOf(a)
 	dependsOnAddress := slices.ContainsFunc(calls, func(c *result.CallChange) bool { return c.Call.Client != "" })
-	if affected := affectedText(a, most); affected != "" && len(affected) < len(text) && (dependsOnAddress || len(text) > maxLength) {
+	affected := affectedText(a, most)
+	hidesChange := dependsOnAddress || len(text) > maxLength
+	seemsUnchanged := permissionText(&a.Before, most) == permissionText(&a.After, most)
+	if affected != "" && (seemsUnchanged || hidesChange && len(affected) < len(text)) {
 		text = affected
 	}
 	if a.Change != result.AccessNarrowed || len(text) <= maxLength || len(calls) == 0 {

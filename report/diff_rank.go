@@ -28,7 +28,14 @@ func (v *diffView) compareImportance(x, y *result.CallChange) int {
 		prefer(func(c *result.CallChange) bool { return !isTelemetry(c) }),
 		cmp.Compare(roundedShare(y), roundedShare(x)),
 		prefer(func(c *result.CallChange) bool { return !mightBeUnused(c) }),
+		prefer(isViaGateway),
+		prefer(isPlainRequest),
 	)
+}
+
+// isPlainRequest reports whether a request needs no particular path or header, so that it stands for most of its host.
+func isPlainRequest(c *result.CallChange) bool {
+	return (c.Call.Path == "" || c.Call.Path == "/") && len(c.Call.Headers) == 0
 }
 
 func isDeclared(c *result.CallChange) bool { return c.Declaration != nil }

@@ -37,15 +37,26 @@ func (v *diffView) sidecarFixes() (fixes []sidecarFix) {
 	for _, ofSidecar := range groupBy(imports, func(fix result.Fix) string { return refName(fix.Object) }) {
 		combined := sidecarFix{sidecar: ofSidecar[0].Object}
 		for _, ofListener := range groupBy(ofSidecar, func(fix result.Fix) string { return fix.Field }) {
-			entries := distinct(mapped(ofListener, func(fix result.Fix) string { return strings.TrimSpace(fix.YAML) }))
+			entries := distinct(mapped(ofListener, func(fix result.Fix) string {
+				_, entry := splitImport(fix)
+				return entry
+			}))
 			slices.Sort(entries)
-			fix := result.Fix{Object: combined.sidecar, Field: ofListener[0].Field, YAML: strings.Join(entries, "\n")}
+			newListener, _ := splitImport(ofListener[0])
+			fix := result.Fix{Object: combined.sidecar, Field: ofListener[0].Field, YAML: newListener + strings.Join(entries, "\n")}
 			combined.listeners = append(combined.listeners, fix)
 			combined.hosts += len(entries)
 		}
 		fixes = append(fixes, combined)
 	}
 	return fixes
+}
+
+// splitImport separates the last line of a fix, which has the host, from the lines that start a new egress listener.
+func splitImport(fix result.Fix) (newListener, entry string) {
+	text := strings.TrimSpace(fix.YAML)
+	start := strings.LastIndex(text, "\n") + 1
+	return text[:start], text[start:]
 }
 
 func (f *sidecarFix) title() string {

@@ -111,13 +111,23 @@ func (v *diffView) budgetBytes() map[string]int64 {
 	return total
 }
 
-// budgetCauses returns the inputs that add to a size that exceeds its limit, the largest first.
+// budgetCauses returns the main cause of a size that exceeds its limit, and then the other inputs by what they add to a proxy.
 func (v *diffView) budgetCauses() []string {
 	causes := largestFirst(v.budgetBytes(), 1)
-	if len(causes) > 0 && v.LargeGrowth != nil {
-		return distinct(slices.Concat(v.LargeGrowth.Inputs, causes))
+	if len(causes) == 0 {
+		return nil
 	}
-	return causes
+	mostOnAnyProxy := map[string]int64{}
+	for _, byInput := range v.bytesByInput(slices.Collect(maps.Keys(v.groups))) {
+		for input, bytes := range byInput {
+			mostOnAnyProxy[input] = max(mostOnAnyProxy[input], bytes)
+		}
+	}
+	causes = append(causes[:1], largestFirst(mostOnAnyProxy, 1)...)
+	if v.LargeGrowth != nil {
+		causes = slices.Insert(causes, 0, v.LargeGrowth.Inputs[:min(1, len(v.LargeGrowth.Inputs))]...)
+	}
+	return distinct(causes)
 }
 
 // largestCauseText names the edit that adds the most to an exceeded size. It returns "" if the headline or the cause does so.

@@ -70,6 +70,9 @@ func (v *diffView) forgotten() []string {
 		usesOldAddress := c.After.Reason == "NoSuchHost" || c.After.Reason == "NoServicePort"
 		if usesOldAddress || v.losesWebhookServer(c) {
 			for _, known := range c.KnownClients {
+				if known.Telemetry && known.Object.Kind == "" { // the mesh configuration names the host, not the client
+					continue
+				}
 				switch known.Object.Kind {
 				case "AuthorizationPolicy":
 				case "File", "": // traffic data only records the request

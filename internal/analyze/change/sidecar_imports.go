@@ -7,6 +7,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
@@ -61,26 +62,44 @@ func (x *sidecarImports) missing(c *result.CallChange, clients []string) (fixes 
 		scoper := x.scopers[proxy.View]
 		s := scoper.For(proxy)
 		listener := s.EgressFor(c.Call.Port, "")
-		svc := visibleService(scoper, proxy, c)
-		if s.Sidecar == nil || listener == nil || listener.Spec == nil || svc == nil {
-			continue
-		}
-		if slices.ContainsFunc(listener.Services, func(imported *scope.Service) bool { return imported.Host == svc.Host }) {
+		svc := serviceToImport(scoper, proxy, c)
+		if s.Sidecar == nil || svc == nil || listener != nil && !importWouldHelp(proxy, listener, svc) {
 			continue
 		}
 		host := svc.Host
 		if snapshot.HasVariable(host) { // the real name is unknown
 			host = "*"
 		}
-		field := fmt.Sprintf("spec.egress[%d].hosts", listener.Index)
-		entry := yamltext.Sprintf("- %s", svc.Namespace+"/"+host)
-		fixes = appendNew(fixes, result.Fix{Object: s.Sidecar.Ref(), Text: "to " + field, Field: field, YAML: entry})
+		fix := result.Fix{Object: s.Sidecar.Ref(), YAML: yamltext.Sprintf("- %s", svc.Namespace+"/"+host)}
+		if listener != nil {
+			fix.Field = fmt.Sprintf("spec.egress[%d].hosts", listener.Index)
+		} else { // all listeners are for other ports
+			fix.Field = "spec.egress"
+			fix.YAML = "- hosts:\n  " + fix.YAML
+		}
+		fix.Text = "to " + fix.Field
+		fixes = appendNew(fixes, fix)
 	}
 	return fixes
 }
 
-// visibleService returns the service that a proxy could import for a request, or nil. Like istiod, it prefers the proxy's namespace.
-func visibleService(scoper *scope.Scoper, proxy *mesh.Proxy, c *result.CallChange) (found *mesh.Service) {
+// importWouldHelp is false if a listener already has a service, or has an exclusion, which overrides any import.
+func importWouldHelp(proxy *mesh.Proxy, listener *scope.EgressListener, svc *mesh.Service) bool {
+	isImported := slices.ContainsFunc(listener.Services, func(imported *scope.Service) bool { return imported.Host == svc.Host })
+	exclusions := []string{"~", "~*", "~" + svc.Namespace}
+	if svc.Namespace == proxy.Namespace {
+		exclusions = append(exclusions, "~.")
+	}
+	isExcluded := proxy.View.Behaviours.EgressExclusions && slices.ContainsFunc(listener.Spec.GetHosts(), func(entry string) bool {
+		namespace, host, _ := strings.Cut(entry, "/")
+		return slices.Contains(exclusions, namespace) && hostname.Within(svc.Host, host)
+	})
+	return listener.Spec != nil && !isImported && !isExcluded
+}
+
+// serviceToImport returns the service that a proxy needs for a request, or nil. Like istiod, it prefers the proxy's namespace.
+// A service that is not exported to the proxy needs the import too.
+func serviceToImport(scoper *scope.Scoper, proxy *mesh.Proxy, c *result.CallChange) (found *mesh.Service) {
 	candidates := proxy.View.ServicesByHost(dependency.ServiceHost(c.Host))
 	if backends := c.Before.AnsweredBy; len(candidates) == 0 && len(backends) == 1 && strings.HasPrefix(backends[0].Service, "*") {
 		candidates = proxy.View.ServicesByHost(backends[0].Service)
@@ -90,6 +109,9 @@ func visibleService(scoper *scope.Scoper, proxy *mesh.Proxy, c *result.CallChang
 		if isBetter && scoper.Visible(svc, proxy.Namespace) {
 			found = svc
 		}
+	}
+	if found == nil && len(candidates) > 0 {
+		return candidates[0]
 	}
 	return found
 }
