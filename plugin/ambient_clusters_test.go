@@ -255,6 +255,10 @@ func TestAmbientClustersExplain(t *testing.T) {
 		"both clusters":    {request: "web http://cart", clusters: []string{"east", "west"}},
 		"waypoint":         {request: "web http://reviews", clusters: []string{"west"}},
 		"another identity": {request: "cart http://payment", reason: "DeniedByPolicy"},
+		"gateway with a fixed address": {
+			west:    inObject("istio-east-west", "  listeners:", "  addresses: [{type: IPAddress, value: 203.0.113.7}]\n  listeners:"),
+			request: "web http://reviews", clusters: []string{"west"},
+		},
 		"prefers its network": {
 			east: inObject("name: cart\n", "spec:\n", "spec:\n  trafficDistribution: PreferClose\n"), request: "web http://cart", clusters: []string{"east"},
 		},

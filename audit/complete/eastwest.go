@@ -14,8 +14,11 @@ const (
 )
 
 // placeEastWestGateway puts an ambient east-west gateway in the Gateway's network, or else in the cluster's network.
-// The gateway sees only the endpoints of that network (AMC-11).
+// The gateway sees only the endpoints of that network (AMC-11). Its load balancer requests the Gateway's first address.
 func (c *completer) placeEastWestGateway(g *gatewayv1.Gateway, deployment *appsv1.Deployment, service *corev1.Service) {
+	if len(g.Spec.Addresses) > 0 && service.Spec.Type == corev1.ServiceTypeLoadBalancer {
+		service.Spec.LoadBalancerIP = g.Spec.Addresses[0].Value
+	}
 	template := &deployment.Spec.Template
 	network := cmp.Or(template.Labels[labelNetwork], c.networks[c.gatewayRevision(g)], c.network)
 	if network == "" {
