@@ -10,6 +10,14 @@ rm -rf "$out"
 for seed in 1 2 3 4 6 9 13 23 29 31 33 1225015; do
   "$bin/genmesh" -clusters -seed "$seed" -o "$out"
 done
+for seed in 1 3 6; do
+  "$bin/genmesh" -clusters -ambient -seed "$seed" -o "$out"
+done
+# In ambient mode, every pod is a workload record, including the one that completion adds for istiod.
+for file in "$out"/ambient-*/*.yaml; do
+  completed=$(bin/kubectl-mesh_audit complete -q -f "$file")
+  printf '%s\n' "$completed" >"$file"
+done
 for mesh in "$out"/*; do
   remotes=()
   for file in "$mesh"/remote-*.yaml; do

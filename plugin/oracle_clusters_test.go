@@ -13,7 +13,7 @@ import (
 
 // TestOracleClusters compares multicluster predictions with istiod's recorded output (conformance/record-clusters.sh).
 func TestOracleClusters(t *testing.T) {
-	meshes, err := filepath.Glob("../testdata/multicluster/clusters-*")
+	meshes, err := filepath.Glob("../testdata/multicluster/*clusters-*")
 	if err != nil || len(meshes) < 10 {
 		t.Fatalf("%d recordings, %v", len(meshes), err)
 	}
@@ -40,7 +40,7 @@ func TestOracleClusters(t *testing.T) {
 
 // The summary of all proxies shares resources between clusters. It must equal the report that is compared with istiod.
 func TestOracleClustersSummary(t *testing.T) {
-	meshes, err := filepath.Glob("../testdata/multicluster/clusters-*")
+	meshes, err := filepath.Glob("../testdata/multicluster/*clusters-*")
 	if err != nil || len(meshes) < 10 {
 		t.Fatalf("%d recordings, %v", len(meshes), err)
 	}
