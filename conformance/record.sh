@@ -6,7 +6,8 @@
 # Usage: conformance/record.sh FIRST_SEED LAST_SEED
 # The answers of other versions, in folders beside this one's, are kept as they are.
 # In each folder, the meshes named gateway-api-* have the Gateway API and Ingresses, and waypoints-* use ambient mode.
-# Those named pools-* have InferencePools, and compliance-* set each COMPLIANCE_POLICY.
+# Those named with-pools-* have InferencePools, and with-compliance-* set each COMPLIANCE_POLICY.
+# Several tests select meshes by position, so the name of a new family must sort last.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 first=${1:-1} last=${2:-50} bin=conformance/bin
@@ -46,13 +47,13 @@ for seed in 2 11 19 27 33 34; do
   record "$name"
 done
 for seed in 1 2 3 4; do
-  name=$(printf 'pools-%04d' "$seed")
+  name=$(printf 'with-pools-%04d' "$seed")
   "$bin/genmesh" -families pools -seed "$seed" >"$work/raw.yaml"
   bin/kubectl-mesh_audit complete -q --istio-version $version -f "$work/raw.yaml" >"$work/$name.yaml"
   record "$name"
 done
 for seed in 1 2 3; do
-  name=$(printf 'compliance-%04d' "$seed")
+  name=$(printf 'with-compliance-%04d' "$seed")
   "$bin/genmesh" -ambient -families compliance,gateways -seed "$seed" >"$work/raw.yaml"
   bin/kubectl-mesh_audit complete -q --istio-version $version -f "$work/raw.yaml" >"$work/$name.yaml"
   record "$name"

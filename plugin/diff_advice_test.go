@@ -59,7 +59,7 @@ func TestAdviceNamesTheResourceToEdit(t *testing.T) {
 	location := regexp.MustCompile(` \(\S+:\d+\)`)
 	for name, c := range map[string]struct{ before, after, want string }{
 		"typo":            {"", calling("http://stocks.data"), "Next: Correct the host in Deployment shop/worker. Did you mean stock.data?"},
-		"wrong namespace": {"", calling("http://stock.shop.svc"), "Correct the host in Deployment shop/worker. Did you mean stock.data?"},
+		"wrong namespace": {"", calling("http://stock.shop.svc"), "Correct the host in Deployment shop/worker, or add the Service"},
 		"unknown host":    {"", calling("http://nothing.data.svc"), "Next: Correct the host in Deployment shop/worker, or add the Service"},
 		"dangling alias":  {alias, alias + calling("http://alias.data"), "Next: Update Service data/alias,"},
 		"no injection": {strict, strict + unlabeled + strings.Replace(worker, "shop", "crm", 1),

@@ -43,7 +43,7 @@ func TestNarrowScopeKeepsListenersAndClusters(t *testing.T) {
 }
 
 func TestDocumentedCommandListsEachProxysBytes(t *testing.T) {
-	command := regexp.MustCompile(`kubectl mesh-audit (.*go-template.*)`).FindStringSubmatch(manualPages(t)["docs/scope.md"])
+	command := regexp.MustCompile(`kubectl mesh-audit (.*jsonpath.*)`).FindStringSubmatch(manualPages(t)["docs/scope.md"])
 	_, got, errs := run(t, docArguments(command[1])...)
 	_, document, _ := run(t, "scope", "--demo", "-o", "json")
 	var audit result.Audit
