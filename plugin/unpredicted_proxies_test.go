@@ -39,6 +39,24 @@ func TestPoliciesOfVirtualMachines(t *testing.T) {
 	forV2 := m.policy("AuthorizationPolicy", "vm/lock", "selector: {matchLabels: {version: v2}}", onlyOps)
 	m.diff(vm+forV2, machine("labels: {app: billing, version: v2}", "serviceAccount: billing")+forV2, noVerdict, named)
 
+	m.diff(vm, vm+m.policy("AuthorizationPolicy", "istio-system/lock", selected, onlyOps), noVerdict, named)
+	group := meshtest.Object("WorkloadGroup", "vm/billing", "metadata: {labels: {app: billing}}", "template: {serviceAccount: billing}")
+	m.diff(group, group+lock, noVerdict, "virtual machine vm/billing")
+	ingress := meshtest.Object("Sidecar", "vm/billing", "workloadSelector: {labels: {app: billing}}",
+		"ingress: [{port: {number: 8080, name: http, protocol: HTTP}, defaultEndpoint: '127.0.0.1:9'}]")
+	m.diff(vm, vm+ingress, noVerdict, named)
+	m.omits("MA2006", "lint", "-f", m.file(vm+ingress+m.app("vm/other", "")))
+
+	strict := m.policy("PeerAuthentication", "vm/default", "mtls: {mode: STRICT}")
+	plaintext := meshtest.Object("DestinationRule", "vm/billing", "host: billing", "trafficPolicy: {tls: {mode: DISABLE}}")
+	m.explain(request, vm+strict, passes, "")
+	m.explain(request, vm+strict+plaintext, breaks, "whose sidecar requires mutual TLS")
+	m.diff(vm+strict, vm+strict+plaintext, breaks, "billing.vm")
+	m.diff(vm, vm+plaintext, passes, "")
+	permissive := strings.Replace(strict, "STRICT", "PERMISSIVE", 1)
+	m.diff(vm, vm+permissive, passes, "")
+	m.diff(vm+strict+plaintext, vm+permissive+plaintext, passes, "")
+
 	m.diff(vm, vm+forV2, passes, "")
 	m.diff(vm, vm+meshtest.Annotated(lock, "istio.io/dry-run: 'true'"), passes, "")
 	m.diff(vm+lock, vm+strings.Replace(lock, "[ops]", "[ops, shop]", 1), passes, "")
@@ -58,6 +76,7 @@ func TestProxylessLimitationIsShown(t *testing.T) {
 	client := m.app("shop/rpc", "inject.istio.io/templates: grpc-agent")
 	rule := meshtest.Object("DestinationRule", "shop/rpc", "host: rpc", "trafficPolicy: {loadBalancer: {simple: ROUND_ROBIN}}")
 	m.diff(client, client+rule, passes, "proxyless gRPC clients are checked as if they had a sidecar")
+	m.diff(m.app("shop/rpc", ""), client, passes, "proxyless gRPC clients are checked as if they had a sidecar")
 	m.omits("proxyless gRPC clients", "diff", m.file(client), m.file(client+m.app("shop/other", "")), "--all")
 	m.omits("proxyless", "diff", m.file(m.app("shop/rpc", "")), m.file(m.app("shop/rpc", "")+rule), "--all")
 }

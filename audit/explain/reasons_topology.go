@@ -42,7 +42,10 @@ func strictVMText(t *traced) string {
 func virtualMachineCauses(t *traced) []result.Cause {
 	text := "ztunnel and waypoints use mutual TLS only over HBONE. Enable HBONE on the virtual machine, and set the label " +
 		"networking.istio.io/tunnel: http"
-	return []result.Cause{{Object: t.ways.Network().WorkloadEntryAt(t.step.Flow.Destination.Addr()).Ref(), Text: text}}
+	if sender := t.step.Flow.From; sender == nil || !sender.Ambient && !sender.IsWaypoint() {
+		text = "a PeerAuthentication applies to this machine's sidecar. The client needs a proxy, and a DestinationRule must not disable TLS"
+	}
+	return []result.Cause{{Object: t.ways.Network().MachineAt(t.step.Flow.Destination.Addr()).Ref(), Text: text}}
 }
 
 func missingClustersCauses(t *traced) []result.Cause {

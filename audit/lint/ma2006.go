@@ -36,6 +36,9 @@ var sidecarWithoutProxies = &Rule{
 					})
 					continue
 				}
+				if selectsMachine(view, s.Namespace, selector.GetLabels()) {
+					continue
+				}
 				inRoot := selector != nil && s.Namespace == view.RootNamespace
 				here := slices.ContainsFunc(view.Proxies, func(proxy *mesh.Proxy) bool { return proxy.Kind == mesh.SidecarProxy && proxy.Namespace == s.Namespace })
 				if !here && !inRoot {
@@ -83,4 +86,15 @@ func selectsOnlyGateways(view *mesh.View, namespace string, selector map[string]
 		found = true
 	}
 	return found
+}
+
+// selectsMachine reports whether a selector matches a virtual machine with a sidecar, whose scope is not predicted.
+func selectsMachine(view *mesh.View, namespace string, selector map[string]string) bool {
+	entries := view.Home.Snapshot.WorkloadEntries
+	for i := range entries {
+		if entries[i].Namespace == namespace && mesh.HasSidecar(&entries[i]) && includes(mesh.EntryLabels(&entries[i]), selector) {
+			return true
+		}
+	}
+	return false
 }

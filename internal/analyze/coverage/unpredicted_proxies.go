@@ -1,11 +1,12 @@
 package coverage
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
-	"k8s.io/apimachinery/pkg/util/sets"
+	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -23,54 +24,96 @@ type appliedPolicy struct {
 	spec proto.Message
 }
 
-// checkVirtualMachines reports each security policy that starts, stops or changes at a virtual machine's sidecar.
+// checkVirtualMachines reports each policy that starts, stops or changes at a virtual machine's sidecar.
 // A new machine had no requests to lose.
 func (c *Comparison) checkVirtualMachines() {
-	reported := sets.New[snapshot.Key]()
 	for name, cluster := range c.Head.Mesh.Snapshot.Clusters() {
-		earlier := c.Base.Mesh.Snapshot.In(name)
-		for i := range cluster.WorkloadEntries {
-			vm := &cluster.WorkloadEntries[i]
-			old := snapshot.Find(earlier.WorkloadEntries, vm.Key())
-			if old == nil || !mesh.HasSidecar(vm) {
-				continue
-			}
-			for _, policy := range differingPolicies(machinePolicies(c.Base.Mesh, old), machinePolicies(c.Head.Mesh, vm)) {
-				if !reported.Has(keyOf(policy)) {
-					reported.Insert(keyOf(policy))
-					c.gaps.Block(machinePolicyCode, policy,
-						effect.Problem("the change affects this policy at virtual machine %s.", effect.Wording(vm.Namespace+"/"+vm.Name)).
-							Explain("The configuration of a virtual machine's sidecar is not predicted.").
-							Next("Test requests to that machine."))
-				}
+		earlier := map[snapshot.Key]*dataplane.VirtualMachine{}
+		for _, vm := range machinesOf(c.Base.Mesh.Snapshot.In(name)) {
+			earlier[vm.Key()] = vm
+		}
+		for _, vm := range machinesOf(cluster) {
+			if old := earlier[vm.Key()]; old != nil && mesh.HasSidecar(vm) {
+				c.checkVirtualMachine(old, vm)
 			}
 		}
 	}
 }
 
-// machinePolicies omits the root namespace, whose edits the pods show. One machine would otherwise block every mesh-wide edit.
+func (c *Comparison) checkVirtualMachine(old, vm *dataplane.VirtualMachine) {
+	for _, policy := range differingPolicies(machinePolicies(c.Base.Mesh, old), machinePolicies(c.Head.Mesh, vm)) {
+		isReported := func(gap result.Gap) bool {
+			return gap.Code == machinePolicyCode && keyOf(gap.Object) == keyOf(policy) && gap.Blocks != result.BlocksAccess
+		}
+		gap := effect.Unknown(machinePolicyCode, policy,
+			effect.Problem("the rules that this resource sets for virtual machine %s change.", effect.Wording(vm.Namespace+"/"+vm.Name)).
+				Explain("The configuration of a virtual machine's sidecar is not predicted.").
+				Next("Test requests to that machine."))
+		onlyRelaxes := policy.Kind == "PeerAuthentication" && isPermissive(c.Head.Mesh, vm)
+		if onlyRelaxes {
+			gap.Blocks = result.BlocksAccess
+		}
+		changesNothing := onlyRelaxes && isPermissive(c.Base.Mesh, old)
+		if !changesNothing && !slices.ContainsFunc(c.gaps.List, isReported) {
+			c.gaps.Add(gap)
+		}
+	}
+}
+
+// machinesOf returns a cluster's WorkloadEntries, and one entry for the machines that register with each WorkloadGroup.
+func machinesOf(cluster *snapshot.Snapshot) (machines []*dataplane.VirtualMachine) {
+	for i := range cluster.WorkloadEntries {
+		machines = append(machines, &cluster.WorkloadEntries[i])
+	}
+	for i := range cluster.WorkloadGroups {
+		group := &cluster.WorkloadGroups[i]
+		member := &dataplane.VirtualMachine{Meta: group.Meta, Spec: &networking.WorkloadEntry{
+			Labels: group.Spec.GetTemplate().GetLabels(), ServiceAccount: cmp.Or(group.Spec.GetTemplate().GetServiceAccount(), "default"),
+		}}
+		member.Labels = group.Spec.GetMetadata().GetLabels()
+		machines = append(machines, member)
+	}
+	return machines
+}
+
+// isPermissive reports whether a machine accepts both plaintext and mutual TLS on every port.
+func isPermissive(m *mesh.Mesh, vm *dataplane.VirtualMachine) bool {
+	return !slices.ContainsFunc(m.Views, func(view *mesh.View) bool {
+		modes := view.WorkloadMTLS(vm.Namespace, mesh.LabelsOf(mesh.EntryLabels(vm)))
+		restricts := func(port mesh.PortMTLS) bool { return port.Mode != mesh.MTLSPermissive }
+		return modes.Mode != mesh.MTLSPermissive || slices.ContainsFunc(modes.Ports, restricts)
+	})
+}
+
+// machinePolicies omits the mesh-wide policies, whose edits the pods show. One machine would otherwise block every such edit.
 func machinePolicies(m *mesh.Mesh, vm *dataplane.VirtualMachine) map[snapshot.Key]appliedPolicy {
 	policies := map[snapshot.Key]appliedPolicy{}
 	if !mesh.HasSidecar(vm) {
 		return policies
 	}
 	for _, view := range m.Views {
-		add := func(meta *snapshot.Meta, spec proto.Message) {
-			if meta.Namespace == vm.Namespace {
+		add := func(meta *snapshot.Meta, spec proto.Message, selector map[string]string) {
+			if meta.Namespace == vm.Namespace || len(selector) > 0 {
 				policies[meta.Key()] = appliedPolicy{meta.Ref(), spec}
 			}
 		}
 		for _, p := range dataplane.MachineAuthorization(view, vm) {
-			add(&p.Meta, p.Spec)
+			add(&p.Meta, p.Spec, selectorOf(p))
 		}
 		for _, p := range view.Policies.RequestAuthentications {
 			if len(scope.TargetRefs(p.Spec)) == 0 && dataplane.SelectsMachine(view, &p.Meta, p.Spec.GetSelector(), vm) {
-				add(&p.Meta, p.Spec)
+				add(&p.Meta, p.Spec, p.Spec.GetSelector().GetMatchLabels())
 			}
 		}
-		for _, p := range view.Policies.PeerAuthentications {
+		for _, p := range view.Policies.PeerAuthentications { // istiod ignores those with a selector in the root namespace
 			if dataplane.SelectsMachine(view, &p.Meta, p.Spec.GetSelector(), vm) {
-				add(&p.Meta, p.Spec)
+				add(&p.Meta, p.Spec, nil)
+			}
+		}
+		for _, s := range view.Sidecars {
+			isForMachine := s.Namespace == vm.Namespace && mesh.LabelsOf(mesh.EntryLabels(vm)).Include(s.Spec.GetWorkloadSelector().GetLabels())
+			if isForMachine && len(s.Spec.GetIngress()) > 0 {
+				add(&s.Meta, &networking.Sidecar{Ingress: s.Spec.GetIngress()}, nil)
 			}
 		}
 	}
@@ -91,12 +134,14 @@ func differingPolicies(before, after map[snapshot.Key]appliedPolicy) (refs []res
 // checkProxylessClients names the limitation beside the first edit that can break a proxyless client but not a sidecar.
 // Such a client has no automatic mTLS and no passthrough (Istio pilot/pkg/networking/grpcgen).
 func (c *Comparison) checkProxylessClients() {
-	if !slices.ContainsFunc(c.Head.Mesh.Gaps, func(g result.Gap) bool { return g.Code == proxyless.GapCode }) {
+	isProxyless := func(g result.Gap) bool { return g.Code == proxyless.GapCode }
+	if !slices.ContainsFunc(c.Head.Mesh.Gaps, isProxyless) {
 		return
 	}
+	addsFirstClient := !slices.ContainsFunc(c.Base.Mesh.Gaps, isProxyless)
 	for i := range c.edits {
 		ref := c.edits[i].Ref()
-		if slices.Contains([]string{"PeerAuthentication", "DestinationRule", "Sidecar"}, ref.Kind) {
+		if addsFirstClient || slices.Contains([]string{"PeerAuthentication", "DestinationRule", "Sidecar"}, ref.Kind) {
 			c.gaps.Add(result.Gap{Kind: result.Assumed, Counted: true, Object: ref,
 				Text: "proxyless gRPC clients are checked as if they had a sidecar. They use mTLS only with an ISTIO_MUTUAL " +
 					"DestinationRule, and cannot reach a host that a Sidecar hides, so check their requests yourself"})

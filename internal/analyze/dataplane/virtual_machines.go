@@ -1,6 +1,7 @@
 package dataplane
 
 import (
+	"net/netip"
 	"slices"
 	"strconv"
 
@@ -33,6 +34,41 @@ func MachineAuthorization(view *mesh.View, vm *VirtualMachine) (policies []*snap
 		}
 	}
 	return policies
+}
+
+// MachineAt returns the virtual machine that has an IP address, or nil.
+func (n *Network) MachineAt(address netip.Addr) *VirtualMachine {
+	x := n.services()
+	if x.machines == nil {
+		x.machines = map[netip.Addr]*VirtualMachine{}
+		entries := n.ztunnelView().Home.Snapshot.WorkloadEntries
+		for i := range entries {
+			own, err := netip.ParseAddr(entries[i].Spec.GetAddress())
+			if err == nil && mesh.HasSidecar(&entries[i]) {
+				x.machines[own] = &entries[i]
+			}
+		}
+	}
+	return x.machines[address]
+}
+
+// plaintextAtVM returns what happens to a connection without mutual TLS at a virtual machine with a sidecar, or "".
+// ztunnel and waypoints send such connections unless the WorkloadEntry declares HBONE.
+func (n *Network) plaintextAtVM(f *Flow) Reason {
+	vm := n.MachineAt(f.Destination.Addr())
+	if vm == nil || f.Tunnel != nil {
+		return ""
+	}
+	view := n.ztunnelView()
+	isStrict := view.MTLSMode(vm.Namespace, mesh.LabelsOf(mesh.EntryLabels(vm)), int(f.Destination.Port())) == mesh.MTLSStrict
+	isDeclaredExternal := view.Ambient == nil && f.Origin != nil && expectationsOf(f.From.view, f.Origin.Outcome.Cluster).external
+	switch {
+	case isStrict && !isDeclaredExternal:
+		return PlaintextToStrictVM
+	case view.Ambient != nil && len(MachineAuthorization(view, vm)) > 0:
+		return PlaintextToGuardedVM
+	}
+	return ""
 }
 
 // UnevaluatedPolicy is an AuthorizationPolicy that a virtual machine's sidecar enforces.
