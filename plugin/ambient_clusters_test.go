@@ -364,6 +364,18 @@ func TestAmbientClustersScopeOfHost(t *testing.T) {
 	}
 }
 
+// istiod adds the listeners of a Gateway without a selector to the east-west gateway too.
+func TestGatewayThatSelectsAmbientGatewayIsIncomplete(t *testing.T) {
+	const servers = "servers: [{hosts: ['*'], port: {name: tls, number: 15443, protocol: TLS}, tls: {mode: AUTO_PASSTHROUGH}}]"
+	for selector, wantLimitation := range map[string]bool{"selector: {}": true, "selector: {istio: other}": false} {
+		east := exampleCluster(t, "east", withObjects(meshtest.Object("Gateway", "shop/passthrough", selector, servers)))
+		_, out, errs := run(t, "scope", "-o", "json", "-f", east, "--remote", "west="+exampleCluster(t, "west"))
+		if strings.Contains(out, "also selects an ambient east-west gateway") != wantLimitation {
+			t.Errorf("%s: want limitation %v\n%s", selector, wantLimitation, errs)
+		}
+	}
+}
+
 // Istio's kube-gateway.yaml template sets ISTIO_META_NETWORK. Without it, istiod would send the ingress to its own east-west gateway.
 func TestGatewayAPIIngressIsInItsNetwork(t *testing.T) {
 	toCart := inObject("HTTPRoute", "name: reviews, port", "name: cart, port")

@@ -2,7 +2,9 @@ package mesh
 
 import (
 	"slices"
+	"strings"
 
+	networking "istio.io/api/networking/v1alpha3"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -93,6 +95,31 @@ func (v *View) multiNetworkGaps(g *gaps) {
 		passesTLS := slices.ContainsFunc(w.spec.Listeners, func(l gatewayv1.Listener) bool { return l.Protocol != "HBONE" })
 		if w.spec.GatewayClassName == snapshot.EastWestClass && passesTLS {
 			report("east-west-tls-listener", w.Ref(), "the TLS listeners of an ambient east-west gateway are not modeled")
+		}
+	}
+	v.selectedAmbientGatewayGaps(g)
+}
+
+// selectedAmbientGatewayGaps reports the Istio Gateways that add TCP or TLS listeners to an ambient east-west gateway.
+// A Gateway without a selector does so (Istio pilot/pkg/networking/core/listener_waypoint.go).
+func (v *View) selectedAmbientGatewayGaps(g *gaps) {
+	addsListener := func(server *networking.Server) bool {
+		port := server.GetPort()
+		return port.GetNumber() != HBONEPort && (server.GetTls() != nil || !strings.EqualFold(port.GetProtocol(), "HTTP"))
+	}
+	for _, p := range v.Proxies {
+		if !p.IsAmbientGateway() {
+			continue
+		}
+		for _, gateway := range v.Gateways {
+			_, _, isBound := p.Bound(gateway)
+			if !isBound || !slices.ContainsFunc(gateway.Spec.GetServers(), addsListener) {
+				continue
+			}
+			g.forProxy(result.Gap{
+				Kind: result.Unmodelled, Code: "east-west-tls-listener", Object: gateway.Ref(), Blocks: result.BlocksRequests,
+				Text: "this Gateway also selects an ambient east-west gateway, whose TCP and TLS listeners are not modeled",
+			}, p.Namespace+"/"+p.Name)
 		}
 	}
 }

@@ -294,8 +294,10 @@ func (g *localityGroup) setWeight() {
 func (e *endpointSource) sends(row *mesh.Endpoint, clusterLocal bool) bool {
 	p := e.proxy
 	switch {
-	case e.service.NodeLocal && (row.Node != p.Node || row.Cluster != p.Cluster):
+	case e.service.NodeLocal && row.Node != p.Node:
 		return false
+	case e.service.NodeLocal && row.Cluster != p.Cluster && !(e.toWaypoint && e.View.SharesGlobalServices()):
+		return false // istiod compares only the node names of a waypoint's endpoints
 	case len(p.Metadata.NetworkView) > 0 && row.Network != "" && !slices.Contains(p.Metadata.NetworkView, row.Network):
 		return false
 	case clusterLocal && row.Cluster != p.Cluster:

@@ -114,7 +114,8 @@ func (cb *clusterBuilder) ingressWaypointsOf(s *scope.Scope, svc *mesh.Service) 
 		return out
 	}
 	binding := cb.View.ServiceWaypoint(svc)
-	hasAddress := svc.Kubernetes || svc.Address != mesh.UnspecifiedIPv4 || svc.AutoV4 != "" || svc.AutoV6 != ""
+	hasClusterVIP := svc.Kubernetes && (!cb.View.SharesGlobalServices() || svc.In(cb.proxy.Cluster) != nil) // even if it is headless
+	hasAddress := hasClusterVIP || svc.Address != mesh.UnspecifiedIPv4 || svc.AutoV4 != "" || svc.AutoV6 != ""
 	if binding.Waypoint == nil || !binding.Ingress || !hasAddress {
 		return out
 	}
