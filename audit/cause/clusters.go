@@ -41,7 +41,7 @@ func (f *Finder) excludedClusters(p *mesh.Proxy, svc *mesh.Service, port int) (o
 		}
 	}
 	if len(rows) == 0 {
-		return out
+		return append(out, f.podsWithoutService(p.View, svc)...)
 	}
 	if causes := f.notShared(p, svc, rows); len(causes) > 0 {
 		return append(out, causes...)
@@ -50,6 +50,12 @@ func (f *Finder) excludedClusters(p *mesh.Proxy, svc *mesh.Service, port int) (o
 		return append(out, result.Cause{Object: svc.Ref, Word: NoEndpoint, Text: fmt.Sprintf(format, rows[0].Cluster)})
 	}
 	switch {
+	case p.View.SharesGlobalServices() && svc.NodeLocal:
+		return onService("the pods are in cluster %s, but internalTrafficPolicy is Local, which allows only pods on the client's node")
+	case p.View.SharesGlobalServices() && p.IsPlain() && mesh.IsAmbient(p.Pod) && svc.Headless():
+		return onService("the pods are in cluster %s. The name of a headless Service resolves only to pods in the client's network")
+	case p.View.SharesGlobalServices() && (p.HasDoubleHBONE() || p.IsPlain() && mesh.IsAmbient(p.Pod)):
+		return out // these clients reach other clusters without sidecars
 	case p.IsPlain():
 		return onService("the pods are in cluster %s, and a client without a sidecar reaches only the pods of its own cluster")
 	case p.View.ClusterLocalHosts()(svc.Host):

@@ -5,6 +5,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
 // notShared explains why ambient mode withholds the endpoints of a Service in other clusters from a proxy (AMC-3 to AMC-9).
@@ -59,6 +60,25 @@ func (f *Finder) notSharedBy(p *mesh.Proxy, own *mesh.Service, remote *mesh.View
 	return c, true
 }
 
+// podsWithoutService returns the cause if a global Service's pods run in a cluster that does not define the Service.
+func (f *Finder) podsWithoutService(view *mesh.View, svc *mesh.Service) (out []result.Cause) {
+	if len(view.GlobalDefinitions(svc)) == 0 || len(svc.Selector) == 0 {
+		return nil
+	}
+	key := snapshot.Key{Kind: "Service", Namespace: svc.Namespace, Name: svc.ObjectName}
+	for _, c := range view.Clusters {
+		pods := c.Snapshot.Pods
+		for i := range pods {
+			if pods[i].Namespace == svc.Namespace && snapshot.Selects(svc.Selector, pods[i].Labels) && !c.Snapshot.Has(key) {
+				out = append(out, result.Cause{Object: f.Owner(&pods[i]), Word: NoEndpoint, Text: "these pods match the selector, but cluster " +
+					c.Name + " has no Service " + svc.Namespace + "/" + svc.ObjectName + ". Each cluster shares only the pods of its own Services"})
+				break
+			}
+		}
+	}
+	return out
+}
+
 func istiodVariable(view *mesh.View, name, network string) result.Cause {
 	c := result.Cause{Field: "env[" + name + "]", Text: "the pods are in network " + network + ", which this proxy reaches only if " +
 		name + " is true"}
@@ -75,7 +95,11 @@ func missingAmbientGateway(svc *mesh.Service, remote *mesh.View) result.Cause {
 	gateways := remote.EastWestGateways()
 	switch {
 	case len(gateways) == 0:
-		return result.Cause{Object: svc.Ref, Text: "the pods are in network " + network + ", which has no east-west gateway. " +
+		object := svc.Ref
+		if system := remote.Namespaces[remote.Namespace]; system != nil { // its label names the network
+			object = system.Ref()
+		}
+		return result.Cause{Object: object, Text: "the pods are in network " + network + ", which has no east-west gateway. " +
 			"Add a Gateway of the class istio-east-west with the label " + label + "=" + network}
 	case gateways[0].Labels[label] != network:
 		return result.Cause{Object: gateways[0].Ref(), Field: "metadata.labels[" + label + "]", Text: "this label does not name network " +

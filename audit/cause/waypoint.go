@@ -62,7 +62,11 @@ func (f *Finder) HiddenFromWaypoint(waypoint *mesh.Proxy, svc *mesh.Service) []r
 	if waypoint.Kind != mesh.WaypointProxy || f.Known(waypoint, svc.Host) != nil {
 		return nil
 	}
-	text := fmt.Sprintf("the %s is not exported to namespace %s, so its waypoint receives no endpoints", svc.Ref.Kind, waypoint.Namespace)
+	receiver := "its waypoint"
+	if waypoint.IsAmbientGateway() {
+		receiver = "the east-west gateway"
+	}
+	text := fmt.Sprintf("the %s is not exported to namespace %s, so %s receives no endpoints", svc.Ref.Kind, waypoint.Namespace, receiver)
 	return []result.Cause{notExported(svc, text)}
 }
 

@@ -95,10 +95,15 @@ func ambientDifference(m *mesh.Mesh, view *mesh.View, svc, other *mesh.Service) 
 	if global[0] != global[1] {
 		local := slices.Index(global[:], false)
 		why := views[local].ScopeCause(services[local])
+		effect := "Neither cluster can use the other's pods, and requests that a waypoint sends to them can fail."
+		if view.AmbientNetwork(svc.Cluster) == view.AmbientNetwork(other.Cluster) { // AMC-6
+			effect = fmt.Sprintf("The ztunnels of cluster %[2]s cannot use the pods in cluster %[1]s. In cluster %[1]s, only ztunnel still "+
+				"uses the pods in cluster %[2]s, which is in the same network.", views[local].Cluster, views[1-local].Cluster)
+		}
 		return result.Finding{
 			Object: why.Object, Field: why.Field,
 			Message: fmt.Sprintf("Service is global in cluster %s, but not in cluster %s", views[1-local].Cluster, views[local].Cluster),
-			Cause:   sentence(why.Text) + " Neither cluster can use the other's pods, and requests that a waypoint sends to them can fail.",
+			Cause:   sentence(why.Text) + " " + effect,
 		}
 	}
 	if !global[0] || waypoints[0] == waypoints[1] {

@@ -26,8 +26,10 @@ var networkLabelsContradict = &Rule{
 				Message: "network " + network + " has no usable east-west gateway", Cause: sentence(c.Text),
 			})
 		}
+		p.checkIngressNetworks()
 		for _, view := range p.Mesh.Views {
 			p.checkAmbientNetwork(view)
+			p.checkMissingAmbientGateways(view)
 			for _, g := range view.NetworkGateways() {
 				// A Service without a selector can stand for the gateway of another cluster.
 				if g.Service == nil || len(g.Service.Selector) == 0 || view.SharesGlobalServices() && isOfAmbientGateway(g.Service) {

@@ -218,7 +218,7 @@ func (s *Service) Object() *snapshot.Meta {
 		return &s.Entry.Meta
 	}
 	return &snapshot.Meta{
-		Kind: s.Ref.Kind, Namespace: s.Namespace, Name: s.ObjectName, Source: s.Ref.Source,
+		Kind: s.Ref.Kind, Namespace: s.Namespace, Name: s.ObjectName, Source: s.Ref.Source, Cluster: s.Ref.Cluster,
 		Labels: s.Labels, Annotations: s.Annotations, Created: s.Created,
 	}
 }

@@ -36,6 +36,7 @@ func (c *Comparison) checkGlobalServices(before, after *mesh.View) {
 			c.blockGlobalService(old, problem)
 		} else {
 			c.checkTunnelAccess(old, before, after)
+			c.checkRemoteIdentities(old, before, after)
 		}
 	}
 	for _, now := range after.Services {
@@ -50,6 +51,11 @@ func (c *Comparison) checkGlobalServices(before, after *mesh.View) {
 	if isShared && before.AmbientNetwork(before.Cluster) != after.AmbientNetwork(after.Cluster) {
 		c.gaps.Block("ambient-network-changed", result.Ref{},
 			effect.Problem("the network label of istiod's namespace changes"+clientsElsewhere).Next(addClusters))
+	}
+	if isShared && before.Config.GetTrustDomain() != after.Config.GetTrustDomain() {
+		c.gaps.Block("ambient-trust-domain-changed", after.SettingSource(after.Home.Snapshot, "trustDomain"),
+			effect.Problem("the trust domain changes, and the other clusters are not in the input").
+				Explain("Their ztunnels expect the pods of a global Service to have their own trust domain").Next(addClusters))
 	}
 }
 
@@ -116,10 +122,30 @@ func (c *Comparison) globalServiceLoss(old *mesh.Service, before, after *mesh.Vi
 		return "this global Service changes its waypoint, which must be the same in every cluster"
 	case hasEndpoints(before, old) && !hasEndpoints(after, now):
 		return "this global Service loses its last pod in this cluster"
+	case hasEndpoints(after, now) && isExportedToGateway(before, old) && !isExportedToGateway(after, now):
+		return "this global Service is no longer exported to the east-west gateway's namespace"
 	case slices.ContainsFunc(podsOf(c.Head, now), isOutside) && !slices.ContainsFunc(podsOf(c.Base, old), isOutside):
 		return "this global Service gets pods that are not in ambient mode"
 	}
 	return ""
+}
+
+// isExportedToGateway reports whether the ambient east-west gateways receive a Service's endpoints (WP-10).
+// If the input has no such gateway, one is assumed in istiod's namespace.
+func isExportedToGateway(view *mesh.View, s *mesh.Service) bool {
+	exportTo := s.ExportTo
+	if len(exportTo) == 0 {
+		exportTo = view.Config.GetDefaultServiceExportTo()
+	}
+	isExportedTo := func(namespace string) bool {
+		return slices.Contains(exportTo, "*") || slices.Contains(exportTo, namespace) ||
+			slices.Contains(exportTo, ".") && s.Namespace == namespace
+	}
+	gateways := view.EastWestGateways()
+	if len(gateways) == 0 {
+		return isExportedTo(view.Namespace)
+	}
+	return !slices.ContainsFunc(gateways, func(g *snapshot.Routing) bool { return !isExportedTo(g.Namespace) })
 }
 
 // waypointUse is the waypoint that a Service requests, and whether istiod binds the Service to it.

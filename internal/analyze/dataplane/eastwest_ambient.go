@@ -120,6 +120,12 @@ func (f *Flow) AcceptedIdentities() []string {
 	return f.crossing.Service.SubjectAltNames
 }
 
+// MixesModes reports whether a path ends at a connection between a sidecar and another cluster's ztunnel or waypoint.
+func (p *Path) MixesModes() bool {
+	f := p.Last().Flow
+	return f.At != nil && f.mixesModes()
+}
+
 // mixesModes reports whether a connection between clusters has a sidecar at one end, and ztunnel or a waypoint at the other.
 func (f *Flow) mixesModes() bool {
 	if f.From == nil || !f.From.view.SharesGlobalServices() || f.From.Cluster == f.At.Cluster && !f.From.IsAmbientGateway() {

@@ -2,6 +2,7 @@ package hostreport
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -36,7 +37,31 @@ func (x *explainer) describeScope(out *result.HostReport) {
 			row.From = append(row.From, definition.Cluster)
 		}
 	}
+	if row.Receives && len(row.From) == 0 {
+		row.Because.Text += unsharedText(view, svc, row.Global)
+	}
 	out.Clusters = append(out.Clusters, row)
+}
+
+// unsharedText continues the cause of a Service's scope, in a cluster that receives no other cluster's definition.
+func unsharedText(view *mesh.View, svc *mesh.Service, isGlobal bool) string {
+	switch {
+	case isGlobal && view.MissingClusters != nil:
+		return ", but the other clusters are not in the input. Add them with --remote"
+	case isGlobal:
+		return ", but it is global in no other cluster"
+	}
+	var neighbors []string // istiod lists their pods as endpoints, whatever the local scope is (AMC-6)
+	for _, remote := range view.Ambient.Remotes {
+		if remote.Ambient.Network == view.Ambient.Network && view.IsGlobal(svc.In(remote.Cluster)) {
+			neighbors = append(neighbors, remote.Cluster)
+		}
+	}
+	if len(neighbors) == 0 {
+		return ""
+	}
+	return ". Only ztunnel still uses the pods in " + strings.Join(neighbors, ", ") +
+		", where the Service is global and the network is the same"
 }
 
 // whyNotShared explains why ztunnel lacks a Service that only another cluster defines. It returns nil for other hosts.

@@ -8,6 +8,9 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 )
 
+// isMeshGateway reports whether a pod only forwards requests, so that the ports of its Service are not destinations.
+func isMeshGateway(pod *dataplane.Pod) bool { return pod.IsGateway() || pod.IsAmbientGateway() }
+
 // ingressDestinations returns the union of both meshes' destinations for clients outside the mesh.
 func (c *Comparison) ingressDestinations() (list []*Destination) {
 	for _, client := range c.Clients {
@@ -23,7 +26,7 @@ func (c *Comparison) ingressDestinations() (list []*Destination) {
 	seen := map[exposedPort]bool{}
 	for _, network := range c.Networks {
 		for _, svc := range network.Services() {
-			if svc.Exposure() == dataplane.ClusterOnly || slices.ContainsFunc(network.Backends(svc), (*dataplane.Pod).IsGateway) ||
+			if svc.Exposure() == dataplane.ClusterOnly || slices.ContainsFunc(network.Backends(svc), isMeshGateway) ||
 				slices.ContainsFunc(network.Backends(svc), c.isRetiredController) {
 				continue
 			}
