@@ -19,7 +19,7 @@ func TestPoolEdits(t *testing.T) {
 		text        string
 	}{
 		{"app: chat", "app: chat", passes, "No difference"},
-		{"app: chat", "app: chta", breaks, "InferencePool.inference.networking.k8s.io shop/chat"},
+		{"app: chat", "app: chta", breaks, "InferencePool shop/chat"},
 		{"{number: 8000}", "{number: 8001}", breaks, "port 8001"},
 		{"number: 9002", "number: 9003", breaks, "no port 9003"},
 		{"name: picker", "name: picker, failureMode: FailOpen", passes, "No new failures"},

@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/inferencepool"
 	"github.com/mesh-audit/mesh-audit/internal/shared/injection"
 )
 
@@ -32,6 +33,9 @@ func (f *Finder) Locate(view *mesh.View, causes []result.Cause) (out []result.Ca
 		switch {
 		case !c.Object.IsZero():
 			c.Object = f.mesh.Editable(c.Object)
+			if c.Object.Kind == inferencepool.Kind && c.Field == "spec.ports" { // of the generated Service
+				c.Field = "spec.targetPorts"
+			}
 		case c.Word == "gateway-cluster-filter" && view.Istiod != nil:
 			c.Object, c.Field = view.Istiod.Ref(), "env[PILOT_FILTER_GATEWAY_CLUSTER_CONFIG]"
 		case c.Field != "":

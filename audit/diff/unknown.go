@@ -25,6 +25,7 @@ func (c *comparer) markUnknown() {
 		switch {
 		case c.head.isIstiod(o) && in.Base.IsZero() && c.base.anyIstiodHas(before, is):
 		case c.base.isIstiod(o) && in.Head.IsZero() && c.head.anyIstiodHas(after, was):
+		case in.Base.IsZero() && len(is) > 0 && c.head.lacksOnlyBackends(o): // the comparison of requests decides
 		case c.setsControlPlane(in):
 			// Much of it is modelled: what counts is what has come, gone or cannot be named.
 			in.Unknown = !maps.Equal(was, is) || len(is) > 0 && in.Text == ""
@@ -43,6 +44,13 @@ func (c *comparer) setsControlPlane(in *result.Input) bool {
 		return true
 	}
 	return c.base.isIstiod(objectOf(in.Ref())) || c.head.isIstiod(objectOf(in.Ref()))
+}
+
+// lacksOnlyBackends reports whether all limitations of a route are for backends that are not modeled, such as missing InferencePools.
+func (s *side) lacksOnlyBackends(route object) bool {
+	return !slices.ContainsFunc(s.Gaps, func(g result.Gap) bool {
+		return g.Kind == result.Unmodelled && objectOf(g.Object) == route && g.Code != "unmodeled-backend"
+	})
 }
 
 func (s *side) isIstiod(o object) bool {

@@ -13,10 +13,19 @@ import (
 )
 
 func calloutText(t *traced) string {
+	if check := t.end.FailedCheck(); check != nil {
+		return t.at() + " rejects the request because its call to the " + t.step.Callout.String() + " fails. In that call, " +
+			t.forCheck(check).text(check)
+	}
 	return t.at() + " rejects the request because it has no cluster for " + t.upstream() + ", the " + t.step.Callout.String()
 }
 
-func calloutCauses(t *traced) []result.Cause { return t.missingCluster(t.last.Proxy, t.step.Callout) }
+func calloutCauses(t *traced) []result.Cause {
+	if check := t.end.FailedCheck(); check != nil {
+		return t.forCheck(check).why(check)
+	}
+	return t.missingCluster(t.last.Proxy, t.step.Callout)
+}
 
 // missingCluster returns the reasons why a proxy lacks the cluster of a callout, and then the resource that needs the cluster.
 func (x *explainer) missingCluster(p *mesh.Proxy, c *dataplane.Callout) []result.Cause {
@@ -51,13 +60,17 @@ func (x *explainer) pickerNotes(e *follow.End) (notes []string) {
 	return notes
 }
 
-// calloutNotes describes the missing clusters of the proxies that a successful request passes through.
+// calloutNotes describes the missing clusters and assumed pickers of the proxies that a successful request passes through.
 func (x *explainer) calloutNotes(e *follow.End) (notes []string) {
 	network := x.ways.Network()
 	for _, step := range e.Path.Steps {
 		pod := step.Flow.At
 		if !pod.HasProxy() {
 			continue
+		}
+		if picker, doubt := network.AssumedPicker(step); picker != nil {
+			notes = append(notes, fmt.Sprintf("The %s is assumed to respond: %s. Without the picker, %s.",
+				picker, doubt.Text, picker.Consequence()))
 		}
 		for _, c := range network.MissingCallouts(pod) {
 			note := fmt.Sprintf("The proxy's own connections to %s fail, so %s. %s lacks the cluster %s, and they cannot use passthrough.",

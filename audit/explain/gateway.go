@@ -407,3 +407,18 @@ func tlsMode(s *scope.Server) string {
 	}
 	return "Terminate"
 }
+
+// unmodeledBackends returns the backends of the matched route that are not modeled.
+func (x *explainer) unmodeledBackends(r *follow.Round) (out []result.Cause) {
+	at := r.Branch.At(calls.Route)
+	if at == nil {
+		return nil
+	}
+	object, _ := x.routeObject(r, at)
+	for i := range x.mesh.Gaps {
+		if gap := &x.mesh.Gaps[i]; gap.Object == object && gap.Code == "unmodeled-backend" {
+			out = append(out, result.Cause{Object: object, Field: gap.Field, Text: gap.Text})
+		}
+	}
+	return out
+}

@@ -325,10 +325,13 @@ func notModeledText(t *traced) string {
 	if t.response().Details == calls.ClientAddress {
 		return "depends on the client's IP address, because a policy on " + t.at() + " checks that address (specify it with --client)"
 	}
-	return "depends on " + t.response().Details + ", which is not modeled"
+	return dependsOn(t) + ", which is not modeled"
 }
 
 func notModeledCauses(t *traced) (out []result.Cause) {
+	if t.response().Cluster == envoy.UnknownService {
+		return t.unmodeledBackends(t.last)
+	}
 	if t.response().Details == calls.ClientAddress {
 		for _, c := range t.lastObject(t.last) {
 			out = append(out, result.Cause{Object: c.Object, Field: "spec.rules", Text: "the policy matches on the client's IP address"})

@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/follow"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/inferencepool"
 )
 
 // shaped names what leads a call that is answered, beside the services themselves:
@@ -59,10 +60,12 @@ func (x *explainer) shaped(e *follow.End) (out []result.Cause) {
 	}
 	if port := undeclared(e); port != 0 {
 		to := x.answerOf(e)
-		add(result.Cause{
-			Object: x.serviceRef(e.Rounds[0].Proxy, to.Service), Field: "spec.ports",
-			Text: fmt.Sprintf("service port %d forwards to target port %d, but no container declares that port", to.Port, port),
-		})
+		service := x.serviceRef(e.Rounds[0].Proxy, to.Service)
+		text := fmt.Sprintf("service port %d forwards to target port %d, but no container declares that port", to.Port, port)
+		if x.mesh.Editable(service).Kind == inferencepool.Kind {
+			text = fmt.Sprintf("the pool has target port %d, but no container declares that port", port)
+		}
+		add(result.Cause{Object: service, Field: "spec.ports", Text: text})
 	}
 	if e.Rounds[0].Proxy.IsPlain() {
 		return out

@@ -36,7 +36,7 @@ type End struct {
 // Last returns the round in which the request ended.
 func (e *End) Last() *Round { return &e.Rounds[len(e.Rounds)-1] }
 
-// FailedCheck returns the request to an external authorizer that made this request fail, or nil.
+// FailedCheck returns the request to an external authorizer or endpoint picker that made this request fail, or nil.
 func (e *End) FailedCheck() *End {
 	if check := e.Path.Last().Check; check != nil {
 		return &endsOf([]dataplane.Path{*check})[0]

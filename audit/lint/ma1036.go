@@ -40,7 +40,7 @@ var authorizerUnreachable = &Rule{
 		for _, r := range probes {
 			for _, e := range p.trace(&r) {
 				// MA1021 and MA3010 report a missing cluster.
-				if check := e.Path.Last().Check; check != nil && check.Outcome.Reason != dataplane.NoCluster {
+				if check := e.Path.Last().Check; check != nil && !e.Path.FailsAtPicker() && check.Outcome.Reason != dataplane.NoCluster {
 					message := "check requests to external authorizer " + check.Authorizer().Host + " fail"
 					p.reportTraced(result.Finding{Message: message, Symptom: strconv.Itoa(e.Outcome.Status)}, &r, &e)
 				}

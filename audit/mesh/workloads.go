@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/inferencepool"
 )
 
 const (
@@ -156,13 +157,15 @@ func (v *View) addSelectedEntries(rows map[HostNamespace][]Endpoint, workloads [
 		}
 	}
 	for _, s := range v.Services {
-		if !s.Kubernetes || s.Resolution != ClientSideLB || s.External || len(byNamespace[s.Namespace]) == 0 {
+		selectsEntries := s.Resolution == ClientSideLB
+		isPool := inferencepool.HasSemantics(s.Labels) // it is headless, but a placeholder stands for its pods
+		if !s.Kubernetes || !selectsEntries && !isPool || s.External || len(byNamespace[s.Namespace]) == 0 {
 			continue
 		}
 		key := HostNamespace{s.Host, s.Namespace}
 		for i := range s.Ports {
 			for _, w := range byNamespace[s.Namespace] {
-				if !w.row.Labels.selectedBy(s.Selector) {
+				if !w.row.Labels.selectedBy(s.Selector) || !selectsEntries && w.row.Labels.Get(snapshot.PlaceholderLabel) == "" {
 					continue
 				}
 				if row, ok := selectedEntry(s, s.Port(s.Ports[i].Number), w); ok {

@@ -49,6 +49,10 @@ func (c *classifier) checkDependencies(detail findingDetail, visit func(*verdict
 	}
 	for _, d := range c.lostCallouts() {
 		v := &verdict{Difference: *d, traced: d.After, category: broken, presumed: c.traffic != nil}
+		if !d.After.AlwaysFails() && d.After.Worst.Outcome.Reason != dataplane.PlaintextToTLSPort && reach.LosesTLS(&d.Before, &d.After) {
+			v.category = ignored // the server might accept plaintext
+			c.checkHandling(v)
+		}
 		isSelectedRelay := d.Client.Kind == reach.System && c.selected.has(d.Client.Pods[reach.Head])
 		if c.selected != nil && !isSelectedRelay {
 			v.Clients = v.Clients.Intersect(c.selectedClients)

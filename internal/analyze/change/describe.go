@@ -86,7 +86,7 @@ func describePod(client *reach.Client) result.Caller {
 	return result.Caller{Namespace: pod.Namespace, Name: pod.Name, Workload: pod.Workload(), Kind: pod.Proxy().Kind.String()}
 }
 
-// missingCallout returns the callout for whose missing cluster a proxy rejects the request, or nil.
+// missingCallout returns the callout for whose failure a proxy rejects the request, or nil.
 func missingCallout(steps []*dataplane.Step) *dataplane.Callout {
 	for _, step := range steps {
 		if step.Callout != nil {
@@ -123,7 +123,11 @@ func describeOutcome(s *reach.Summary) result.Outcome {
 		outcome.Text += " for " + percent(outcome.Share) + " of requests"
 	}
 	if missing := missingCallout(s.Worst.Steps); missing != nil && o.Reason == dataplane.CalloutFailed {
-		outcome.Text += " (no cluster for the " + missing.String() + ", so " + string(missing.Effect) + ")"
+		problem := "no cluster for the "
+		if s.Worst.Last().Check != nil {
+			problem = "cannot call the "
+		}
+		outcome.Text += " (" + problem + missing.String() + ", so " + string(missing.Effect) + ")"
 	}
 	if r.Callout != nil && o.Reason == dataplane.NoCluster {
 		outcome.Text += " (no cluster)"

@@ -40,6 +40,7 @@ var rules = []func(*Comparison){
 	(*Comparison).checkAmbient,
 	(*Comparison).checkHiddenProviders,
 	(*Comparison).checkUnknownPickers,
+	(*Comparison).checkUnmodeledPools,
 	(*Comparison).checkDisabledBackends,
 	(*Comparison).checkExtensionHosts,
 	(*Comparison).checkHeadlessPorts,

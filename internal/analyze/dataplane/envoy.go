@@ -53,6 +53,7 @@ func (n *Network) branchesOf(f *Flow, walk calls.Walk) (branches []branch) {
 		step.applyRejections(n.rejectionsAt(f.At, n.EnvoyFor(f)))
 		n.authorize(f, step)
 		n.failCallouts(f, step)
+		n.askPicker(f, step)
 		share := b.Share
 		if late := timedOut(f, step); late.share > 0 {
 			if branches, share = append(branches, late), share-late.share; share <= 0 {
@@ -137,6 +138,7 @@ func (n *Network) inspectEnvoy(f *Flow, survey *calls.Survey, fp *Fingerprint) {
 	for _, c := range n.blockedCallouts(f.At) {
 		fp.addText(c.Cluster)
 	}
+	n.inspectPickers(f.At, fp)
 	for _, peer := range survey.Peers {
 		fp.addConditions(n.peerCondition(peer))
 	}

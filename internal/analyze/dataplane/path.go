@@ -47,8 +47,8 @@ type Step struct {
 	Block     *Block          // set if NetworkPolicies deny a connection, or may deny it
 	Rejection *Rejection      // set if the request needs a resource that Envoy rejects
 	Lacking   *Rejection      // set if the request goes to another listener, because Envoy rejects the right one
-	Check     *Path           // the failed request to an external authorizer
-	Callout   *Callout        // set if a filter ends the request, because the proxy lacks this cluster
+	Check     *Path           // the failed request to an external authorizer or an endpoint picker
+	Callout   *Callout        // set if a filter ends the request, because the proxy lacks this cluster or because Check fails
 	Startup   *StartupProblem // set if the client or the server cannot start, or may not
 	Recursive bool            // the authorizer's own sidecar would have to consult the authorizer
 

@@ -1,6 +1,7 @@
 package dataplane
 
 import (
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -77,30 +78,68 @@ func (n *Network) weighUnknowns(f *Flow, step *Step) {
 
 // hasUnmodeledBackend reports whether each destination without a host in a route, which can be nil, is only missing from the model.
 func (n *Network) hasUnmodeledBackend(view *mesh.View, route *calls.Step) (found bool) {
-	for _, vs := range view.VirtualServices {
-		for i, rule := range vs.Spec.GetHttp() {
-			if route == nil || rule.GetName() != route.Name {
-				continue
-			}
-			for j, to := range rule.GetRoute() {
-				object, field := vs.Destination("http", i, j)
-				if n.isUnmodeledBackend(object, field) {
-					found = true
-				} else if to.GetDestination().GetHost() == "" {
-					return false
-				}
-			}
+	for backend := range backendsOfRoute(view, route) {
+		if n.isUnmodeledBackend(backend.route, backend.field) {
+			found = true
+		} else if backend.host == "" {
+			return false
 		}
 	}
 	return found
 }
 
-// isUnmodeledBackend is false for a pool that the change deletes, although the head alone does not prove that it is absent.
-func (n *Network) isUnmodeledBackend(route result.Ref, field string) bool {
+type writtenBackend struct {
+	route       result.Ref
+	field, host string
+}
+
+// backendsOfRoute yields the destinations of the rules with the name of Envoy's route, which can be nil.
+func backendsOfRoute(view *mesh.View, route *calls.Step) iter.Seq[writtenBackend] {
+	return func(yield func(writtenBackend) bool) {
+		for _, vs := range view.VirtualServices {
+			for i, rule := range vs.Spec.GetHttp() {
+				if route == nil || rule.GetName() != route.Name {
+					continue
+				}
+				for j, to := range rule.GetRoute() {
+					object, field := vs.Destination("http", i, j)
+					if !yield(writtenBackend{object, field, to.GetDestination().GetHost()}) {
+						return
+					}
+				}
+			}
+		}
+	}
+}
+
+// EndsAtMissingPool reports whether a path ends at a route to an InferencePool that something outside the input might deploy.
+func (n *Network) EndsAtMissingPool(p *Path) bool {
+	last := p.Last()
+	if p.Outcome.Reason != NotModeled || last.Envoy == nil || last.Envoy.Outcome.Cluster != envoy.UnknownService {
+		return false
+	}
+	for backend := range backendsOfRoute(last.Flow.At.view, last.Envoy.At(calls.Route)) {
+		if !n.missingPool(backend.route, backend.field).IsZero() {
+			return true
+		}
+	}
+	return false
+}
+
+// missingPool returns the InferencePool that a backend refers to, if the input lacks it. It is otherwise zero.
+func (n *Network) missingPool(route result.Ref, field string) result.Ref {
 	for i := range n.Mesh.Idle {
 		if idle := &n.Mesh.Idle[i]; idle.Object == route && idle.Field == field && idle.Missing.Kind == inferencepool.Kind {
-			return n.Inventory().Object(inventory.KeyOf(idle.Missing)).Presence != inventory.Absent
+			return idle.Missing
 		}
+	}
+	return result.Ref{}
+}
+
+// isUnmodeledBackend is false for a pool that the change deletes, although the head alone does not prove that it is absent.
+func (n *Network) isUnmodeledBackend(route result.Ref, field string) bool {
+	if pool := n.missingPool(route, field); !pool.IsZero() {
+		return n.Inventory().Object(inventory.KeyOf(pool)).Presence != inventory.Absent
 	}
 	return slices.ContainsFunc(n.Mesh.Gaps, func(g result.Gap) bool { return g.Object == route && g.Field == field })
 }

@@ -98,7 +98,7 @@ func (c *checker) checkAtGateway(r *route) *Failure {
 	for _, backend := range r.backends {
 		uses := func(p *dataplane.Path) bool {
 			endsAtGateway := p.Outcome.Failed() && p.Backend().Host == "" && p.Outcome.Reason != dataplane.NoRoute
-			return endsAtGateway || leadsTo(p, backend)
+			return endsAtGateway || p.FailsAtPicker() || leadsTo(p, backend)
 		}
 		if f := c.allFail(examples, target{accepts: r.accepts, uses: uses}); f != nil {
 			return f

@@ -17,6 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
+	"github.com/mesh-audit/mesh-audit/internal/shared/inferencepool"
 )
 
 // newlyIgnored returns the new parts of Gateway API routes that istiod rejects, and that therefore have no VirtualService route.
@@ -82,7 +83,7 @@ func (c *checker) whyIgnored(object *snapshot.Routing, host string) (cause resul
 		}
 		isMissing := idle.Missing.IsZero() || c.Inventory().Object(inventory.KeyOf(idle.Missing)).Presence == inventory.Absent
 		// A missing Service has a route, so a trace shows its failure.
-		rejectsBackend := idle.Fails != "" && idle.Missing.Kind == "ReferenceGrant"
+		rejectsBackend := idle.Fails != "" && (idle.Missing.Kind == "ReferenceGrant" || idle.Missing.Kind == inferencepool.Kind)
 		rejectsRoute := !served && !strings.HasPrefix(idle.Field, "spec.rules") && c.knowsParents(object)
 		if isMissing && (rejectsBackend || rejectsRoute) {
 			cause = cmp.Or(cause, result.Cause{Object: idle.Object, Field: idle.Field, Text: idle.Text})

@@ -63,10 +63,19 @@ func (c *Comparison) loses(client *Client, callout *dataplane.Callout) bool {
 		return new(Summarize(paths))
 	}
 	after := trace(Head)
+	if callout.IsPicker && LosesTLS(trace(Base), after) {
+		return true
+	}
 	if !failsCallout(after) || after.Worst.Outcome.Reason == dataplane.DeniedByPolicy || head.Doubt(after.Worst).Placeholder {
 		return false
 	}
 	return !failsCallout(trace(Base)) && head.Uses(pod.Proxy(), callout)
+}
+
+// LosesTLS reports whether a proxy stops originating TLS. An endpoint picker usually serves only TLS.
+func LosesTLS(base, head *Summary) bool {
+	before, after, changed := ChangedHandling(base, head)
+	return changed && before.TLS && !after.TLS
 }
 
 // failsCallout also counts plaintext to a TLS port, as the model of external authorization does.

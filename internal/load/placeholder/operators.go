@@ -27,3 +27,38 @@ func (x *index) operatorGaps(before *index, kept []*backend) (gaps []result.Gap)
 	}
 	return gaps
 }
+
+// successor returns the new custom resource that takes the name of a workload which a backend's Service selected, or nil.
+func (x *index) successor(before *index, b *backend) *snapshot.Key {
+	if b.service == nil {
+		return nil
+	}
+	for _, o := range before.files.Objects {
+		workload, template := keyOf(o.Obj), effect.PodTemplate(o.Obj)
+		isRemoved := template != nil && workload.Namespace == b.key.Namespace && !x.defined[workload]
+		if !isRemoved || !snapshot.Selects(b.service.Spec.Selector, template.Labels) {
+			continue
+		}
+		i := slices.IndexFunc(x.files.CustomResources, func(resource snapshot.Key) bool {
+			hasSameName := resource.Namespace == workload.Namespace && resource.Name == workload.Name
+			return hasSameName && !slices.Contains(before.files.CustomResources, resource)
+		})
+		if i >= 0 {
+			return &x.files.CustomResources[i]
+		}
+	}
+	return nil
+}
+
+// successorGaps reports the backends whose workload becomes a custom resource, because the labels of an operator's pods are unknown.
+func (x *index) successorGaps(before *index, replaced []*backend) (gaps []result.Gap) {
+	for _, b := range replaced {
+		if resource := x.successor(before, b); resource != nil {
+			gaps = append(gaps, effect.Bind(effect.Unknown("operator-workload", b.route,
+				effect.Problem("%s %s/%s replaces the workload of a backend, and the pods of its operator are not in the input.",
+					resource.Kind, resource.Namespace, resource.Name).
+					Next("Check that the new pods have the labels and ports of the previous ones."))))
+		}
+	}
+	return gaps
+}

@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/inferencepool"
 	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
@@ -135,8 +136,8 @@ func headlessSlices(s *snapshot.Snapshot, servers []load.Object) (objects []load
 			continue
 		}
 		svc := snapshot.Find(s.Services, serviceKey(entry.Namespace, entry.Name))
-		if svc == nil || svc.Spec.ClusterIP != corev1.ClusterIPNone {
-			continue
+		if svc == nil || svc.Spec.ClusterIP != corev1.ClusterIPNone || inferencepool.HasSemantics(svc.Labels) {
+			continue // the Service of a pool already selects the entry
 		}
 		slice := &discoveryv1.EndpointSlice{
 			TypeMeta:    metav1.TypeMeta{APIVersion: "discovery.k8s.io/v1", Kind: "EndpointSlice"},

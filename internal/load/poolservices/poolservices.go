@@ -21,8 +21,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/inferencepool"
 )
 
-const firstPort = 54321
-
 // HasPools reports whether a list has an InferencePool of the stable API.
 func HasPools(resources []snapshot.Unmodelled) bool {
 	return slices.ContainsFunc(resources, func(o snapshot.Unmodelled) bool { return o.Kind == inferencepool.Kind })
@@ -113,7 +111,8 @@ func serviceFor(pool *snapshot.Unmodelled, behaviors *gatewayapi.Behaviours) *co
 	}
 	for i, target := range spec.TargetPorts {
 		port := corev1.ServicePort{
-			Name: "port" + strconv.Itoa(i), Protocol: corev1.ProtocolTCP, Port: firstPort + int32(i), TargetPort: intstr.FromInt32(target),
+			Name: "port" + strconv.Itoa(i), Protocol: corev1.ProtocolTCP,
+			Port: inferencepool.FirstPort + int32(i), TargetPort: intstr.FromInt32(target),
 		}
 		if behaviors.PoolPorts {
 			port.Name = "http-" + strconv.Itoa(i)

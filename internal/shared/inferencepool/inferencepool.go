@@ -16,6 +16,9 @@ const (
 	Kind  = "InferencePool." + Group
 )
 
+// FirstPort is the port of a pool's Service that routes use. It forwards to the first target port.
+const FirstPort = 54321
+
 const (
 	poolLabel        = "istio.io/inferencepool-name"
 	pickerLabel      = "istio.io/inferencepool-extension-service"

@@ -60,6 +60,18 @@ func ParseSpec(text string) (Spec, error) {
 	return spec, nil
 }
 
+// SelectorOf returns the pod labels that a pool of either API selects. It returns nil for an invalid spec.
+func SelectorOf(text string) map[string]string {
+	var alpha struct {
+		Selector map[string]string `json:"selector"`
+	}
+	if json.Unmarshal([]byte(text), &alpha) == nil {
+		return alpha.Selector
+	}
+	spec, _ := ParseSpec(text) // zero if invalid
+	return spec.Selector
+}
+
 // IsValid reports whether the spec has the fields that the CRD of the stable API requires.
 func (s *Spec) IsValid() bool {
 	const maxPort = 65535

@@ -204,10 +204,16 @@ func (p *Printer) annotated(rows [][]string, style Style) {
 	}
 }
 
-// prose prepares a sentence or table cell. It omits the API group that distinguishes the two Gateway kinds in JSON and in commands.
+// prose prepares a sentence or table cell. It omits the API groups that distinguish kinds of the same name in JSON and in commands.
 func prose(text string) string {
-	return Clean(strings.ReplaceAll(text, "Gateway.gateway.networking.k8s.io ", "Gateway "))
+	return Clean(shortKinds.Replace(text))
 }
+
+var shortKinds = strings.NewReplacer(
+	"Gateway.gateway.networking.k8s.io ", "Gateway ",
+	"InferencePool.inference.networking.k8s.io ", "InferencePool ",
+	"InferencePool.inference.networking.x-k8s.io ", "InferencePool ",
+)
 
 func align(rows [][]string) []string {
 	widths := map[int]int{}
