@@ -278,7 +278,8 @@ conformance: conformance-build ## Compare with istiod's own generators: samples,
 	cd conformance && for seed in 11 17 19 29 34 35; do bin/genmesh -ambient -seed $$seed -n 1 -o bin/seeds || exit 1; done
 	cd conformance && bin/genmesh -families pools -seed 1 -n 8 -o bin/seeds && \
 	  bin/genmesh -families compliance,gateways,gatewayapi,pools -seed 101 -n 4 -o bin/seeds
-	cd conformance && bin/genmesh -clusters -ambient -seed 1 -n 6 -o bin/seeds
+	cd conformance && for seed in 1 3 6; do bin/genmesh -clusters -ambient -seed $$seed -o bin/seeds || exit 1; done
+	cd conformance && for seed in 103 112; do bin/genmesh -clusters -ambient -families gatewayapi -seed $$seed -o bin/seeds || exit 1; done
 	$(GO) run ./internal/dev/meshtest/cmd -n 18 -o conformance/bin/seeds
 	$(CONFORM) -messages ../bin/messages -lenient -bytes-bars -rules rules.md $(addprefix ../,$(CASES) $(REGRESS)) bin/shapes/* bin/seeds/* bin/samples-meshes/*
 
