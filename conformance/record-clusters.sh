@@ -10,7 +10,7 @@ rm -rf "$out"
 for seed in 1 2 3 4 6 9 13 23 29 31 33 1225015; do
   "$bin/genmesh" -clusters -seed "$seed" -o "$out"
 done
-for seed in 1 3 6 1550023; do
+for seed in 1 3 6 1550023 1550027; do
   "$bin/genmesh" -clusters -ambient -seed "$seed" -o "$out"
 done
 # In ambient mode, every pod is a workload record, including the one that completion adds for istiod.

@@ -262,7 +262,7 @@ func checkVerdicts(t *testing.T, cases verdictCases) {
 	}
 }
 
-// Each row of the inventory gives the same answer in every command.
+// Each row of the inventory gives the same answer in every command, except that lint only warns of a probable absence.
 func TestCommandsAgreeOnMissingService(t *testing.T) {
 	const host = "ledger.pay.svc.cluster.local"
 	namespace, other := meshtest.Namespaces("pay"), appWithService("pay/invoices")
@@ -286,7 +286,10 @@ func TestCommandsAgreeOnMissingService(t *testing.T) {
 			isMissing := c.routed == breaks
 			lint, diff := passes, noVerdict
 			if isMissing {
-				lint, diff = breaks, breaks
+				diff = breaks
+			}
+			if isProven := isMissing && c.pay != other; isProven {
+				lint = breaks
 			}
 			for _, command := range []struct {
 				args []string

@@ -236,7 +236,14 @@ func (v *View) WaypointService(w *Waypoint) *Service {
 	if w.Host != "" {
 		return v.Service(w.Host, w.Namespace)
 	}
-	if i := slices.IndexFunc(v.Services, w.addresses); i >= 0 {
+	isInOwnCluster := func(definition *Service) bool { return definition.Ref.Cluster == w.Cluster && w.addresses(definition) }
+	hasAddress := func(s *Service) bool {
+		if v.SharesGlobalServices() && w.Cluster != v.Home.RemoteName() { // only a global Service has the addresses of other clusters (AMC-3)
+			return slices.ContainsFunc(v.GlobalDefinitions(s), isInOwnCluster)
+		}
+		return w.addresses(s)
+	}
+	if i := slices.IndexFunc(v.Services, hasAddress); i >= 0 {
 		return v.Services[i]
 	}
 	return nil

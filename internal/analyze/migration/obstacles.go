@@ -64,7 +64,7 @@ const keepSidecars = "Keep the sidecars."
 func (s *survey) checkNamespace(name string, view *mesh.View) {
 	if s.current.Mesh().Multicluster() || view.MissingClusters != nil {
 		s.addObstacle(name, Blocked, cmp.Or(view.MissingClusters, &result.Cause{}).Object,
-			"The mesh has several clusters, and mesh-audit does not model ambient mode across clusters.", keepSidecars)
+			"The mesh has several clusters, and mesh-audit does not plan a migration across clusters.", keepSidecars)
 	}
 	var machines []*snapshot.Meta
 	for i := range s.snap.WorkloadEntries {
