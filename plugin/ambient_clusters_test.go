@@ -78,8 +78,9 @@ var (
 		"ingress: [{from: [{namespaceSelector: {}}], ports: [{port: 15008}]}]"))
 	denyAtGateway = withObjects(meshtest.Object("AuthorizationPolicy", "istio-system/closed",
 		"targetRefs: [{group: gateway.networking.k8s.io, kind: Gateway, name: istio-eastwestgateway}]", "action: DENY", "rules: [{}]"))
-	reviewsOutsideMesh = inObject("example.com/reviews", "      labels: {app: reviews}", "      labels: {app: reviews, istio.io/dataplane-mode: none}")
-	reviewsIngress     = withObjects(
+	reviewsOutsideMesh = inObject("example.com/reviews", "      labels: {app: reviews}",
+		"      labels: {app: reviews, istio.io/dataplane-mode: none}")
+	reviewsIngress = withObjects(
 		gatewayAPIObject("Gateway", "shop/public", "gatewayClassName: istio", "listeners: [{name: http, port: 80, protocol: HTTP}]"),
 		gatewayAPIObject("HTTPRoute", "shop/reviews", "parentRefs: [{name: public}]", "hostnames: [shop.example.com]",
 			"rules: [{backendRefs: [{name: reviews, port: 80}]}]"))
@@ -241,10 +242,12 @@ func TestAmbientClustersExplain(t *testing.T) {
 	oneNetwork := allEdits(withoutEastWestGateway, inObject("kind: Namespace", "west-network", "east-network"),
 		inObject("IstioOperator", "west-network", "east-network"))
 	globalWaypoint := inObject("istio-waypoint", "name: waypoint,", "name: waypoint, labels: {"+globalServiceLabel+"},")
-	noWaypointPods := inObject("istio-waypoint", "  listeners:", "  addresses: [{type: Hostname, value: waypoint.shop.svc.cluster.local}]\n  listeners:")
+	noWaypointPods := inObject("istio-waypoint", "  listeners:",
+		"  addresses: [{type: Hostname, value: waypoint.shop.svc.cluster.local}]\n  listeners:")
 	waypointService := withObjects(meshtest.Labeled(meshtest.Object("Service", "shop/waypoint", "selector: {app: none}",
 		"ports: [{name: mesh, port: 15008}]"), globalServiceLabel))
-	paymentSidecar := inObject("example.com/payment", "      labels: {app: payment}", `      labels: {app: payment, sidecar.istio.io/inject: "true"}`)
+	paymentSidecar := inObject("example.com/payment", "      labels: {app: payment}",
+		`      labels: {app: payment, sidecar.istio.io/inject: "true"}`)
 	for name, c := range map[string]struct {
 		east, west manifestEdit
 		request    string // a client and a URL
@@ -260,14 +263,16 @@ func TestAmbientClustersExplain(t *testing.T) {
 			request: "web http://reviews", clusters: []string{"west"},
 		},
 		"prefers its network": {
-			east: inObject("name: cart\n", "spec:\n", "spec:\n  trafficDistribution: PreferClose\n"), request: "web http://cart", clusters: []string{"east"},
+			east:    inObject("name: cart\n", "spec:\n", "spec:\n  trafficDistribution: PreferClose\n"),
+			request: "web http://cart", clusters: []string{"east"},
 		},
 		"falls back to the other network": {
 			east:    inObject("name: payment\n", "spec:\n", "spec:\n  trafficDistribution: PreferClose\n"),
 			request: "web http://payment", clusters: []string{"west"},
 		},
 		"node-local": {
-			east: inObject("name: payment\n", "spec:\n", "spec:\n  internalTrafficPolicy: Local\n"), request: "web http://payment", reason: "NoEndpoints",
+			east:    inObject("name: payment\n", "spec:\n", "spec:\n  internalTrafficPolicy: Local\n"),
+			request: "web http://payment", reason: "NoEndpoints",
 		},
 		"remote waypoint": {
 			east: allEdits(noWaypointPods, waypointService), west: globalWaypoint, request: "web http://reviews", clusters: []string{"west"},
@@ -316,8 +321,10 @@ func TestAmbientClustersLint(t *testing.T) {
 		"working mesh": {want: "No findings"},
 		"scope":        {notGlobal("cart"), "[MA1060]: Service is global in cluster east, but not in cluster west"},
 		"waypoint":     {behindWaypoint("cart"), "[MA1060]: global Service has different waypoints in clusters east and west"},
-		"gateway":      {inObject("istio-east-west", "west-network", "other"), "[MA1062]: the cluster is in network west-network, but its east-west"},
-		"listener":     {inObject("istio-east-west", "Terminate", "Passthrough"), "[MA1062]: network west-network has no usable east-west gateway"},
+		"gateway": {inObject("istio-east-west", "west-network", "other"),
+			"[MA1062]: the cluster is in network west-network, but its east-west"},
+		"listener": {inObject("istio-east-west", "Terminate", "Passthrough"),
+			"[MA1062]: network west-network has no usable east-west gateway"},
 		"installation": {inObject("IstioOperator", "west-network", "other"), "[MA1062]: the cluster is in network west-network, but Istio is"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -380,7 +387,8 @@ func TestGatewayThatSelectsAmbientGatewayIsIncomplete(t *testing.T) {
 func TestGatewayAPIIngressIsInItsNetwork(t *testing.T) {
 	toCart := inObject("HTTPRoute", "name: reviews, port", "name: cart, port")
 	east := exampleCluster(t, "east", reviewsIngress, toCart)
-	_, out, errs := run(t, "explain", "shop/public-istio", "http://shop.example.com", "-f", east, "--remote", "west="+exampleCluster(t, "west"))
+	_, out, errs := run(t, "explain", "shop/public-istio", "http://shop.example.com",
+		"-f", east, "--remote", "west="+exampleCluster(t, "west"))
 	if !strings.Contains(out, "Works") || !strings.Contains(out, "in:     cluster east\n") || strings.Contains(out, "eastwestgateway") {
 		t.Errorf("want a direct connection within cluster east:\n%s%s", out, errs)
 	}

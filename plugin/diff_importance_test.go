@@ -291,7 +291,8 @@ func TestWholeHostAndDenialComeFirst(t *testing.T) {
 
 func TestRouteIsNoCauseOfTracingFields(t *testing.T) {
 	base := newStore()
-	timeout := storeEdit{"VirtualService store/www", strings.Replace(routeToSite, "{route", "{timeout: 5s, route", 1) + "gateways: [edge/door]"}
+	withTimeout := strings.Replace(routeToSite, "{route", "{timeout: 5s, route", 1)
+	timeout := storeEdit{"VirtualService store/www", withTimeout + "gateways: [edge/door]"}
 	d := storeReport(t, base, base.with(telemetryOutage, timeout))
 	route := d.Inputs[slices.IndexFunc(d.Inputs, func(in result.Input) bool { return in.Ref().Kind == "VirtualService" })].ID
 	types := map[string]bool{}
@@ -340,7 +341,8 @@ func TestSidecarFixHasEveryHost(t *testing.T) {
 	text := storeText(t, base, base.with(narrowSidecar), "--fail-on", "lost")
 	expectText(t, text, `does not import 49 hosts`, `!fix:.*fix:`)
 	checkSidecarFix(t, text, base)
-	expectText(t, storeText(t, base, base.with(narrowSidecar), "--fail-on", "lost", "-o", "markdown"), `does not import 49 hosts`, `!fix:.*fix:`)
+	expectText(t, storeText(t, base, base.with(narrowSidecar), "--fail-on", "lost", "-o", "markdown"),
+		`does not import 49 hosts`, `!fix:.*fix:`)
 }
 
 func TestAccessRowHasOnlyTheChangedRange(t *testing.T) {

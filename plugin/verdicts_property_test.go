@@ -47,7 +47,8 @@ var hiddenParts = map[string]repository{
 	"control plane": {"istio.yaml": ""},
 	"values": chartWith("{}", "{{ if .Values.enabled }}\n"+appWithService("shop/wiki")+appWithService("shop/search")+"{{ end }}").
 		with(repository{"wiki.yaml": localRelease("shop/wiki", "{kind: ConfigMap, name: absent}")}),
-	"release": chartWith("{}", strings.ReplaceAll(appWithService("shop/wiki")+appWithService("shop/search"), "shop", "{{ .Release.Namespace }}")).
+	"release": chartWith("{}",
+		strings.ReplaceAll(appWithService("shop/wiki")+appWithService("shop/search"), "shop", "{{ .Release.Namespace }}")).
 		with(repository{"wiki.yaml": ""}),
 	"Namespace and a Service": {"pay.yaml": appWithService("pay/refunds")},
 }

@@ -17,7 +17,8 @@ func (f *Finder) notShared(p *mesh.Proxy, svc *mesh.Service, rows []*mesh.Endpoi
 	if view.HasOnlyLocalEndpoints(svc) {
 		c := view.ScopeCause(svc)
 		c.Word = NoEndpoint
-		c.Text += ". With AMBIENT_ENABLE_MULTI_NETWORK, no proxy in cluster " + view.Cluster + " receives its endpoints in cluster " + rows[0].Cluster
+		c.Text += ". With AMBIENT_ENABLE_MULTI_NETWORK, no proxy in cluster " + view.Cluster +
+			" receives its endpoints in cluster " + rows[0].Cluster
 		return []result.Cause{c}
 	}
 	for _, remote := range view.Ambient.Remotes {

@@ -418,6 +418,7 @@ kind: Gateway
 metadata: {name: eastwest, namespace: istio-system, labels: {topology.istio.io/network: west}}
 spec:
   gatewayClassName: istio-east-west
-  listeners: [{name: mesh, port: 15008, protocol: HBONE, tls: {mode: Terminate, options: {gateway.istio.io/tls-terminate-mode: ISTIO_MUTUAL}}}]
+  listeners:
+  - {name: mesh, port: 15008, protocol: HBONE, tls: {mode: Terminate, options: {gateway.istio.io/tls-terminate-mode: ISTIO_MUTUAL}}}
 status: {addresses: [{type: IPAddress, value: 192.0.2.2}]}
 `

@@ -62,7 +62,8 @@ func (v *View) ScopeCause(s *Service) result.Cause {
 	if !v.IsGlobal(s) {
 		byLabel.Text = "the Service is not global, because it lacks the label " + globalLabel + "=true"
 		if !v.wouldBeGlobal(s, "true") {
-			return result.Cause{Object: s.Ref, Text: "the Service is not global, because no GLOBAL entry of meshConfig.serviceScopeConfigs selects it"}
+			const text = "the Service is not global, because no GLOBAL entry of meshConfig.serviceScopeConfigs selects it"
+			return result.Cause{Object: s.Ref, Text: text}
 		}
 		return byLabel
 	}

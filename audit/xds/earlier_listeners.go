@@ -39,8 +39,9 @@ func connectionRoutes(view *mesh.View) (routes []*mesh.VirtualService) {
 // With 4,000 services, building them again takes 4% of the CPU time of a diff.
 func (b *Builder) keepListeners(members *scopeMembers, old earlierScope) {
 	e := b.earlier
-	needsBuilding := old.projection.hasGaps || len(old.Resources.ECDS) > 0                        // the builder finds both while it builds listeners
-	hasPoolFilter := members.proxies[0].RoutesToPool() || old.Groups[0].Members[0].RoutesToPool() // it depends on HTTP routes
+	needsBuilding := old.projection.hasGaps || len(old.Resources.ECDS) > 0 // the builder finds both while it builds listeners
+	// The filter for InferencePools depends on HTTP routes.
+	hasPoolFilter := members.proxies[0].RoutesToPool() || old.Groups[0].Members[0].RoutesToPool()
 	canKeep := e.KeepsReasons && e.editsOnlyHTTP && !needsBuilding && !hasPoolFilter
 	if !canKeep || old.listeners == nil {
 		return

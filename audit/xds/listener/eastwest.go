@@ -67,7 +67,8 @@ func (r *routerListeners) sendNestedTunnelListeners() {
 		Rule: "AMC-9", Text: "AMBIENT_ENABLE_MULTI_NETWORK_INGRESS lets the gateway open tunnels to other networks",
 	})
 	for _, name := range []string{envoy.InnerConnectOriginate, envoy.OuterConnectOriginate} {
-		built, origins := r.patcher.Listener(r.originatingListener(r.p, filter.Inbound, name), nil, r.patcher.For(r.p), networking.EnvoyFilter_GATEWAY)
+		unpatched := r.originatingListener(r.p, filter.Inbound, name)
+		built, origins := r.patcher.Listener(unpatched, nil, r.patcher.For(r.p), networking.EnvoyFilter_GATEWAY)
 		if built != nil {
 			r.send(built, origins, append([]result.ReasonID{enabled}, r.patcher.AppliedReasons()...))
 		}

@@ -112,7 +112,8 @@ func (m *chainMatcher) message() *xdsmatcherv3.Matcher {
 		return byAddress
 	}
 	otherwise := &xdsmatcherv3.Matcher_OnMatch{OnMatch: &xdsmatcherv3.Matcher_OnMatch_Matcher{Matcher: byAddress}}
-	return matchExactly(extension("authority-filter-state", &inputsv3.FilterStateInput{Key: envoy.AuthorityState}), m.hosts, otherwise).GetMatcher()
+	authority := extension("authority-filter-state", &inputsv3.FilterStateInput{Key: envoy.AuthorityState})
+	return matchExactly(authority, m.hosts, otherwise).GetMatcher()
 }
 
 // inspectors returns the HTTP and TLS inspectors. They are disabled by port, so one service that needs an inspector

@@ -34,10 +34,12 @@ func TestShortcutsChangeNoReportOfAmbientClusters(t *testing.T) {
 		{`"true", istio.io/use-waypoint`, `"false", istio.io/use-waypoint`, true},
 		{`{istio.io/global: "true"}`, `{istio.io/global: "true", istio.io/use-waypoint: waypoint}`, true},
 		{"port: 80,", "port: 81,", true},
-		{firstObject, meshtest.Object("AuthorizationPolicy", "shop/none", "selector: {matchLabels: {app: reviews}}") + "---\n" + firstObject, true},
+		{firstObject, meshtest.Object("AuthorizationPolicy", "shop/none", "selector: {matchLabels: {app: reviews}}") +
+			"---\n" + firstObject, true},
 		{firstObject, meshtest.Object("AuthorizationPolicy", "istio-system/no-web", gateway, "action: DENY",
 			"rules: [{from: [{source: {principals: [cluster.local/ns/shop/sa/web]}}]}]") + "---\n" + firstObject, true},
-		{firstObject, meshtest.Object("NetworkPolicy", "shop/internal", "podSelector: {}", "ingress: [{from: [{podSelector: {}}]}]") + "---\n" + firstObject, true},
+		{firstObject, meshtest.Object("NetworkPolicy", "shop/internal", "podSelector: {}", "ingress: [{from: [{podSelector: {}}]}]") +
+			"---\n" + firstObject, true},
 		{firstObject, meshtest.Object("NetworkPolicy", "istio-system/closed",
 			"podSelector: {matchLabels: {gateway.networking.k8s.io/gateway-name: istio-eastwestgateway}}") + "---\n" + firstObject, true},
 	}

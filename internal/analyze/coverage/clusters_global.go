@@ -77,7 +77,8 @@ func (c *Comparison) checkAmbientNetwork(before, after *mesh.View) {
 			continue
 		}
 		same := func(now snapshot.Routing) bool {
-			return now.Key() == old.Key() && now.Labels[networkLabel] == old.Labels[networkLabel] && equality.Semantic.DeepEqual(now.Spec, old.Spec) &&
+			return now.Key() == old.Key() && now.Labels[networkLabel] == old.Labels[networkLabel] &&
+				equality.Semantic.DeepEqual(now.Spec, old.Spec) &&
 				now.Annotations[gatewayAccountAnnotation] == old.Annotations[gatewayAccountAnnotation]
 		}
 		if !slices.ContainsFunc(after.Home.Snapshot.Routing, same) {

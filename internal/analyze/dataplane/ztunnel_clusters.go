@@ -28,7 +28,9 @@ type Crossing struct {
 
 // withOtherNetworks adds the gateways behind which a service has workloads to a route. The service is the route's own,
 // or its waypoint's. It returns the local endpoints and those gateways.
-func (z *ztunnelState) withOtherNetworks(route *ZtunnelRoute, svc *wds.Service, to netip.AddrPort, local []calls.Endpoint) []calls.Endpoint {
+func (z *ztunnelState) withOtherNetworks(
+	route *ZtunnelRoute, svc *wds.Service, to netip.AddrPort, local []calls.Endpoint,
+) []calls.Endpoint {
 	if !svc.Global || route.Service == nil || !svc.LoadBalancing.UsesOtherNetworks(len(local) > 0) {
 		return local
 	}
