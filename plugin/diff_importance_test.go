@@ -289,6 +289,15 @@ func TestWholeHostAndDenialComeFirst(t *testing.T) {
 	expectText(t, storeText(t, base, base.with(publicOutage, storeEdits[len(storeEdits)-1])), `New failures .* Restricted access`)
 }
 
+// The policy and the filter change the same filter chains, and so does the loss of the trace collector.
+func TestBudgetCauseBesideOtherFilterChanges(t *testing.T) {
+	base := newStore()
+	inboundFilter := storeEdit{"EnvoyFilter billing/inbound", luaFilter("SIDECAR_INBOUND")}
+	closed := storeEdit{"AuthorizationPolicy billing/closed", "selector: {matchLabels: {app: invoices}}"}
+	head := base.with(inboundFilter, closed, telemetryOutage, unknownOutage)
+	expectText(t, storeText(t, base, head, "--fail-on", storeConditions), `\(billing/[^~]* from [^~]*EnvoyFilter billing/inbound`)
+}
+
 func TestRouteIsNoCauseOfTracingFields(t *testing.T) {
 	base := newStore()
 	withTimeout := strings.Replace(routeToSite, "{route", "{timeout: 5s, route", 1)

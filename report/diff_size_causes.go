@@ -111,23 +111,26 @@ func (v *diffView) budgetBytes() map[string]int64 {
 	return total
 }
 
-// budgetCauses returns the main cause of a size that exceeds its limit, and then the other inputs by what they add to a proxy.
-func (v *diffView) budgetCauses() []string {
-	causes := largestFirst(v.budgetBytes(), 1)
-	if len(causes) == 0 {
-		return nil
+// budgetCauses returns the main causes of a size that exceeds its limit, and all inputs by what they add to a proxy.
+// Several inputs are main causes if they change the same resources, because the estimate cannot tell them apart.
+func (v *diffView) budgetCauses() (main, all []string) {
+	bytes := v.budgetBytes()
+	largest := largestFirst(bytes, 1)
+	if len(largest) == 0 {
+		return nil, nil
+	}
+	most := bytes[largest[0]]
+	main = slices.DeleteFunc(largest, func(id string) bool { return bytes[id] < most })
+	if v.LargeGrowth != nil && len(v.LargeGrowth.Inputs) > 0 {
+		main = v.LargeGrowth.Inputs[:1]
 	}
 	mostOnAnyProxy := map[string]int64{}
 	for _, byInput := range v.bytesByInput(slices.Collect(maps.Keys(v.groups))) {
-		for input, bytes := range byInput {
-			mostOnAnyProxy[input] = max(mostOnAnyProxy[input], bytes)
+		for input, added := range byInput {
+			mostOnAnyProxy[input] = max(mostOnAnyProxy[input], added)
 		}
 	}
-	causes = append(causes[:1], largestFirst(mostOnAnyProxy, 1)...)
-	if v.LargeGrowth != nil {
-		causes = slices.Insert(causes, 0, v.LargeGrowth.Inputs[:min(1, len(v.LargeGrowth.Inputs))]...)
-	}
-	return distinct(causes)
+	return main, largestFirst(mostOnAnyProxy, 1)
 }
 
 // largestCauseText names the edit that adds the most to an exceeded size. It returns "" if the headline or the cause does so.
