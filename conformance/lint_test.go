@@ -145,8 +145,9 @@ func leadsNowhere(p *report.Proxy, f *finding) bool {
 				if to == "UnknownService" && f.Rule == "MA1014" { // a backend that a route may not lead to
 					return true
 				}
-				name := strings.Split(strings.TrimPrefix(to, "cluster "), "|")
-				if len(name) == 4 && about(name[3], name[2]) && missing(p, strings.Join(name, "|"), strings.HasSuffix(f.Symptom, "UH")) {
+				cluster := strings.TrimPrefix(to, "cluster ")
+				name := strings.Split(strings.ReplaceAll(cluster, "_.", "|"), "|") // an AUTO_PASSTHROUGH server's clusters use "_."
+				if len(name) == 4 && about(name[3], name[2]) && missing(p, cluster, strings.HasSuffix(f.Symptom, "UH")) {
 					return true
 				}
 			}
