@@ -69,8 +69,8 @@ func (c *comparison) changeLabel() string {
 	return strings.Join(append(parts, c.Istiod.Env...), ", ")
 }
 
-// laidOn is the files of base and of head, each laid on the rest of the mesh.
-// An object of base's files that head's do not have is deleted.
+// laidOn overlays the manifests of the base and of the head on the rest of the mesh.
+// A resource that only the base's manifests define is deleted from the head.
 func (c *comparison) laidOn(ctx context.Context) (base, head *Mesh, err error) {
 	rest, err := c.readRest(ctx)
 	if err != nil {

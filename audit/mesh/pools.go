@@ -65,7 +65,7 @@ func poolGap(pool *snapshot.Unmodelled, g *gaps) {
 	}
 }
 
-// Editable returns the InferencePool of a generated Service, because nobody can edit that Service. It returns any other reference as is.
+// Editable replaces a generated Service with its InferencePool, because istiod owns that Service. Other references are unchanged.
 func (m *Mesh) Editable(ref result.Ref) result.Ref {
 	if ref.Kind != "Service" {
 		return ref
