@@ -17,9 +17,8 @@ export CGO_ENABLED GOFLAGS
 ##@ Everyday
 
 help: ## List the targets
-	@awk -F':.*## ' '/^##@ / { group = substr($$0, 5); if (!(group in text)) order[n++] = group } \
-	  /^[a-z0-9-]+:.*## / { text[group] = text[group] sprintf("  %-19s %s\n", $$1, $$2) } \
-	  END { for (i = 0; i < n; i++) printf "%s%s:\n%s", i ? "\n" : "", order[i], text[order[i]] }' $(MAKEFILE_LIST)
+	@awk -F':.*## ' '/^##@ / { printf "%s%s:\n", n++ ? "\n" : "", substr($$0, 5) } \
+	  /^[a-z0-9-]+:.*## / { printf "  %-19s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 # The jobs that init writes pin this commit.
 COMMIT = $(shell test -e .git && git rev-parse -q --verify HEAD)
@@ -46,6 +45,26 @@ test-quick: ## Run the command scripts, and compare predictions with istiod's re
 
 test: ## Run all tests (MESH_AUDIT_TEST_THOROUGH=1 runs more random cases, as .ci/run --long does)
 	$(TEST) $(PKGS)
+
+# Stricter linters apply only to code written since this release.
+RELEASE := 73b13ba
+STRICT  := lll,exhaustive,nilerr
+# To avoid compiling golangci-lint, set LINTER to an installed binary.
+LINTER  ?= $$($(TOOL) -n golangci-lint)
+# The linter's cache stores absolute paths, so checkouts that share one report each other's files.
+export GOLANGCI_LINT_CACHE ?= $(CURDIR)/bin/.lint-cache
+
+lint: ## Lint the main module
+	$(LINTER) run
+	$(LINTER) run --enable-only $(STRICT) --new-from-rev $(RELEASE)
+
+generate: ## Regenerate the generated documents
+	$(GO) generate ./...
+
+check: tidy lint check-generate test test-shortcuts compat race ## Run the checks that need only Go
+
+clean:
+	rm -rf bin dist conformance/bin e2e/bin
 
 ##@ More checks
 
@@ -75,38 +94,23 @@ race: ## Test concurrent code with the race detector
 	$(RACE) -run 'TestConcurrent|TestMeshWideChanges' ./audit/lint ./internal/analyze/change ./internal/analyze/suggest
 	$(RACE) -run '$(RACE_TESTS)' ./plugin
 
-# Stricter linters apply only to code written since this release.
-RELEASE := 73b13ba
-STRICT  := lll,exhaustive,nilerr
-# To avoid compiling golangci-lint, set LINTER to an installed binary.
-LINTER  ?= $$($(TOOL) -n golangci-lint)
-# The linter's cache stores absolute paths, so checkouts that share one report each other's files.
-export GOLANGCI_LINT_CACHE ?= $(CURDIR)/bin/.lint-cache
-
-##@ Everyday
-
-lint: ## Lint the main module
-	$(LINTER) run
-	$(LINTER) run --enable-only $(STRICT) --new-from-rev $(RELEASE)
-
-##@ More checks
-
 lint-modules: ## Lint new code in the conformance and e2e modules
 	linter=$(LINTER) && for module in conformance e2e; do \
 	  (cd $$module && $$linter run --enable $(STRICT) --new-from-rev $(RELEASE)) || exit 1; done
 
 # Each release keeps the Go API of the previous one, so the latest release covers them all.
-API_RELEASE := 8d1d46cd
+API_RELEASE := a421e890
 
 bin/api/%.zip:
 	mkdir -p bin/api && apidiff=$$($(TOOL) -n apidiff) && source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && \
 	  git archive -o "$$source/release.tar" $* && cd "$$source" && tar -xf release.tar && \
 	  "$$apidiff" -m -w api.zip $$($(GO) list -m) && mv api.zip '$(CURDIR)/$@'
 
-# apidiff exits with 0 even if it finds changes.
+# apidiff exits with 0 even if it finds changes. The next release freezes the added identifiers, so they are listed for review.
 compat: bin/api/$(API_RELEASE).zip ## Check the Go API, flags, JSON fields and stored files against earlier releases (needs the Git history)
-	$(TOOL) apidiff -m -incompatible $< $$($(GO) list -m) > bin/apidiff.txt
-	! grep . bin/apidiff.txt
+	$(TOOL) apidiff -m $< $$($(GO) list -m) > bin/apidiff.txt
+	@sed 's/^Compatible changes:/Exported identifiers added since $(API_RELEASE):/' bin/apidiff.txt
+	! grep -q '^Incompatible changes:' bin/apidiff.txt
 	$(GO) test -vet=off -run 'TestCompat|TestSchemaIsCurrent|TestScripts/compat-' ./plugin ./report
 
 FUZZTIME ?= 5m
@@ -126,19 +130,38 @@ vet: ## Vet the modules that make lint does not cover
 tidy: ## Check that each module's go.mod is tidy
 	for module in . tools conformance e2e; do $(GO) -C $$module mod tidy -diff || exit 1; done
 
-##@ Everyday
-
-generate: ## Regenerate the generated documents
-	$(GO) generate ./...
-
-##@ More checks
-
 check-generate: generate ## Fail if a generated document is not current
 	git diff --exit-code -- docs
 
-##@ Everyday
+vuln: ## Check dependencies for known vulnerabilities (needs the network)
+	$(TOOL) govulncheck ./...
 
-check: tidy lint check-generate test test-shortcuts compat race ## Run the checks that need only Go
+BENCH     ?= .
+BENCHTIME ?= 2x
+
+bench: ## Run the benchmarks of every stage on large meshes, and istiod's own generators on the same meshes
+	$(GO) test -run - -bench '$(BENCH)' -benchmem -benchtime $(BENCHTIME) -timeout 2h ./internal/dev/bigmesh
+	$(GO) test -run - -bench 'SuggestAndHTML|ReleaseCache' -benchtime $(BENCHTIME) ./plugin
+	mkdir -p bin && $(GO) build -o bin/bigmesh ./internal/dev/bigmesh/cmd
+	cd conformance && $(GO) build -o bin/ ./cmd/generate
+	for shape in open scoped; do bin/bigmesh -shape $$shape -format yaml -o bin/$$shape.yaml && \
+	  conformance/bin/generate -f bin/$$shape.yaml -sample 30 -predicted $$(bin/bigmesh -shape $$shape -measure) || exit 1; done
+
+bin/releases/%:
+	mkdir -p bin/releases && source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && \
+	  git archive -o "$$source/release.tar" $* && cd "$$source" && tar -xf release.tar && \
+	  $(GO) build -ldflags '-s -w' -o '$(CURDIR)/$@' ./cmd/kubectl-mesh_audit
+
+SERVICES ?= 4000 10000
+NODES    ?= 360
+TASKS    ?= sidecars|route|lint
+
+.PHONY: bench-release
+bench-release: build bin/releases/$(API_RELEASE) ## Compare time and memory with the last release (select with SERVICES, NODES and TASKS)
+	BIGMESH_PLUGIN='$(CURDIR)/$(BIN)' BIGMESH_REFERENCE='$(CURDIR)/bin/releases/$(API_RELEASE)' BIGMESH_SERVICES='$(SERVICES)' \
+	  BIGMESH_NODES='$(NODES)' $(GO) test -vet=off -run - -bench '(Company|LivedIn)/./(habits|nodes|ambient|multicluster)/($(TASKS))' -benchtime 1x -timeout 2h ./internal/dev/bigmesh
+
+##@ HTML report
 
 # Only these targets need Node.js: the bundles are committed.
 WEB := internal/report/htmlreport/web
@@ -148,8 +171,6 @@ $(WEB)/node_modules/.package-lock.json: $(WEB)/package-lock.json
 	cd $(WEB) && npm ci --ignore-scripts --no-audit --no-fund
 
 page page-check page-test picture: $(WEB)/node_modules/.package-lock.json
-
-##@ HTML report
 
 page: ## Bundle the script and stylesheet of the HTML report
 	cd $(WEB) && npm run -s build
@@ -163,41 +184,7 @@ page-test: build ## Test the HTML reports in Chromium
 picture: build ## Save the README's picture from the demo's HTML report (needs Chromium)
 	cd $(WEB) && SCREENSHOTS=$(CURDIR)/docs npx tsx --test --test-name-pattern 'before-and-after picture' test/report.test.ts
 
-CONFORM := cd conformance && bin/conform -plugin ../$(BIN) -judge bin/judge -complete -q
-CASES   := $(wildcard testdata/cases/*/input.yaml testdata/cases/*/base.yaml testdata/cases/*/head.yaml)
-REGRESS := $(wildcard testdata/regressions/*.yaml)
-# Random meshes with fixed seeds; conformance-full has fresh ones, from BASE on.
-SEEDS   ?= 50
-FULL    ?= 2000
-BASE    ?= $(shell date +%s)
-
 ##@ Real Istio and Kubernetes
-
-# conform caches results by the hash of the judge's binary, which must therefore not contain the commit.
-conformance-build: build ## Build istiod's generator and the conformance tools (needs the Go module proxy)
-	$(GO) build -buildvcs=false -o bin/ ./internal/dev/messages
-	cd conformance && $(GO) build -buildvcs=false -o bin/ ./cmd/...
-
-VERSION   ?= v0.1.0
-PLATFORMS ?=
-IMAGE     ?= ghcr.io/$(shell echo '$(REPOSITORY)' | tr A-Z a-z):$(VERSION)
-# The first container builder that works.
-BUILDER   ?= $(shell for name in docker podman buildah; do $$name info > /dev/null 2>&1 && echo $$name && break; done)
-
-##@ Release
-
-.PHONY: archives image
-dist: archives ## Build a release: the archives and, if Docker, Podman or Buildah is available, the container image
-	@builder='$(BUILDER)'; arch=$$($(GO) env GOARCH); \
-	if [ -z "$$builder" ]; then echo "The container image was not built: it needs Docker, Podman or Buildah."; \
-	elif ! grep -q linux_$$arch dist/checksums.txt; then echo "The container image was not built: PLATFORMS omits linux/$$arch."; \
-	else $(MAKE) image BUILDER="$$builder"; fi
-
-archives: ## Build the archives, checksums, krew manifest and Homebrew formula to dist/ (limit with PLATFORMS=linux/amd64,...)
-	$(GO) run ./internal/dev/dist -version $(VERSION) -repository $(REPOSITORY) -only '$(PLATFORMS)'
-
-image: ## Build the container image from the archives in dist/
-	$(or $(BUILDER),docker) build $(IMAGE_FLAGS) --build-arg REPOSITORY=$(REPOSITORY) -t $(IMAGE) -f Dockerfile dist
 
 KUBE := v1.37.2
 KUBE_FLAGS := -X k8s.io/component-base/version.gitVersion=$(KUBE) -X k8s.io/component-base/version.gitMajor=1 -X k8s.io/component-base/version.gitMinor=37
@@ -224,8 +211,6 @@ e2e-krew:
 	mkdir -p e2e/bin
 	cd e2e && for name in krew validate-krew-manifest; do \
 	  $(LINK) -ldflags '-s -w' sigs.k8s.io/krew/cmd/$$name bin/$$name || exit 1; done
-
-##@ Real Istio and Kubernetes
 
 e2e-build: e2e-kubernetes e2e-krew ## Build the API server, controller manager, kubectl, krew, istiod and istioctl that make e2e runs, to e2e/bin
 	cd e2e && $(LINK) -ldflags '-s -w' go.etcd.io/etcd/server/v3 bin/etcd
@@ -255,18 +240,18 @@ bench-istioctl: build e2e-build ## Compare findings, time and API requests with 
 gateway-conformance: build e2e-build ## Check predictions against the Gateway API conformance suite
 	cd e2e && $(GO) test -vet=off -count=1 -timeout 20m -v -run TestGatewayConformance . -gateway-conformance
 
-##@ Release
+CONFORM := cd conformance && bin/conform -plugin ../$(BIN) -judge bin/judge -complete -q
+CASES   := $(wildcard testdata/cases/*/input.yaml testdata/cases/*/base.yaml testdata/cases/*/head.yaml)
+REGRESS := $(wildcard testdata/regressions/*.yaml)
+# Random meshes with fixed seeds; conformance-full has fresh ones, from BASE on.
+SEEDS   ?= 50
+FULL    ?= 2000
+BASE    ?= $(shell date +%s)
 
-dist-check: ## Build the release, and test each installation method and the generated CI jobs (needs the tools of .ci/install --long)
-	$(MAKE) -j 2 archives e2e-krew
-	cd e2e && MESH_AUDIT_REPOSITORY=$(REPOSITORY) MESH_AUDIT_PLATFORMS='$(PLATFORMS)' $(GO) test -vet=off -count=1 -timeout 30m ./release
-
-##@ More checks
-
-vuln: ## Check dependencies for known vulnerabilities (needs the network)
-	$(TOOL) govulncheck ./...
-
-##@ Real Istio and Kubernetes
+# conform caches results by the hash of the judge's binary, which must therefore not contain the commit.
+conformance-build: build ## Build istiod's generator and the conformance tools (needs the Go module proxy)
+	$(GO) build -buildvcs=false -o bin/ ./internal/dev/messages
+	cd conformance && $(GO) build -buildvcs=false -o bin/ ./cmd/...
 
 # The judge is lenient: the regressions api-* set fields together that Istio's
 # validation refuses, to have them all judged.
@@ -317,6 +302,31 @@ ztunnel-conformance: conformance-build ## Compare the request simulation with re
 	  -cni-rules "$$($(GO) list -m -f '{{.Dir}}' istio.io/istio)/cni/pkg/iptables/testdata/default.golden" -seed $(ZTUNNEL_SEED) -n $(ZTUNNEL_MESHES)
 	$(GO) test -vet=off -count=1 -v -run TestZtunnelRecordings ./audit/explain -ztunnel-recordings $(CURDIR)/conformance/bin/ztunnel-seeds
 
+##@ Release
+
+VERSION   ?= v0.1.0
+PLATFORMS ?=
+IMAGE     ?= ghcr.io/$(shell echo '$(REPOSITORY)' | tr A-Z a-z):$(VERSION)
+# The first container builder that works.
+BUILDER   ?= $(shell for name in docker podman buildah; do $$name info > /dev/null 2>&1 && echo $$name && break; done)
+
+.PHONY: archives image
+dist: archives ## Build a release: the archives and, if Docker, Podman or Buildah is available, the container image
+	@builder='$(BUILDER)'; arch=$$($(GO) env GOARCH); \
+	if [ -z "$$builder" ]; then echo "The container image was not built: it needs Docker, Podman or Buildah."; \
+	elif ! grep -q linux_$$arch dist/checksums.txt; then echo "The container image was not built: PLATFORMS omits linux/$$arch."; \
+	else $(MAKE) image BUILDER="$$builder"; fi
+
+archives: ## Build the archives, checksums, krew manifest and Homebrew formula to dist/ (limit with PLATFORMS=linux/amd64,...)
+	$(GO) run ./internal/dev/dist -version $(VERSION) -repository $(REPOSITORY) -only '$(PLATFORMS)'
+
+image: ## Build the container image from the archives in dist/
+	$(or $(BUILDER),docker) build $(IMAGE_FLAGS) --build-arg REPOSITORY=$(REPOSITORY) -t $(IMAGE) -f Dockerfile dist
+
+dist-check: ## Build the release, and test each installation method and the generated CI jobs (needs the tools of .ci/install --long)
+	$(MAKE) -j 2 archives e2e-krew
+	cd e2e && MESH_AUDIT_REPOSITORY=$(REPOSITORY) MESH_AUDIT_PLATFORMS='$(PLATFORMS)' $(GO) test -vet=off -count=1 -timeout 30m ./release
+
 ##@ Recordings
 
 # A measurement mostly waits for Envoy to become idle, so several run concurrently. An interrupted run resumes from bin/shapes.
@@ -339,33 +349,3 @@ conformance-record: ## Record istiod's output for make test (testdata/oracle, re
 
 pushes-record: conformance-build ## Record the pushes that istiod sends after each change (testdata/pushes)
 	conformance/record-pushes.sh
-
-BENCH     ?= .
-BENCHTIME ?= 2x
-
-##@ More checks
-
-bench: ## Run the benchmarks of every stage on large meshes, and istiod's own generators on the same meshes
-	$(GO) test -run - -bench '$(BENCH)' -benchmem -benchtime $(BENCHTIME) -timeout 2h ./internal/dev/bigmesh
-	$(GO) test -run - -bench 'SuggestAndHTML|ReleaseCache' -benchtime $(BENCHTIME) ./plugin
-	mkdir -p bin && $(GO) build -o bin/bigmesh ./internal/dev/bigmesh/cmd
-	cd conformance && $(GO) build -o bin/ ./cmd/generate
-	for shape in open scoped; do bin/bigmesh -shape $$shape -format yaml -o bin/$$shape.yaml && \
-	  conformance/bin/generate -f bin/$$shape.yaml -sample 30 -predicted $$(bin/bigmesh -shape $$shape -measure) || exit 1; done
-
-bin/releases/%:
-	mkdir -p bin/releases && source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && \
-	  git archive -o "$$source/release.tar" $* && cd "$$source" && tar -xf release.tar && \
-	  $(GO) build -ldflags '-s -w' -o '$(CURDIR)/$@' ./cmd/kubectl-mesh_audit
-
-SERVICES ?= 4000 10000
-NODES    ?= 360
-TASKS    ?= sidecars|route|lint
-
-.PHONY: bench-release
-bench-release: build bin/releases/$(API_RELEASE) ## Compare time and memory with the last release (select with SERVICES, NODES and TASKS)
-	BIGMESH_PLUGIN='$(CURDIR)/$(BIN)' BIGMESH_REFERENCE='$(CURDIR)/bin/releases/$(API_RELEASE)' BIGMESH_SERVICES='$(SERVICES)' \
-	  BIGMESH_NODES='$(NODES)' $(GO) test -vet=off -run - -bench '(Company|LivedIn)/./(habits|nodes|ambient|multicluster)/($(TASKS))' -benchtime 1x -timeout 2h ./internal/dev/bigmesh
-
-clean:
-	rm -rf bin dist conformance/bin e2e/bin
