@@ -240,7 +240,23 @@ bench-istioctl: build e2e-build ## Compare findings, time and API requests with 
 gateway-conformance: build e2e-build ## Check predictions against the Gateway API conformance suite
 	cd e2e && $(GO) test -vet=off -count=1 -timeout 20m -v -run TestGatewayConformance . -gateway-conformance
 
-CONFORM := cd conformance && bin/conform -plugin ../$(BIN) -judge bin/judge -complete -q
+# The Istio version of conformance, conformance-full and conformance-record. The other targets use that of conformance/go.mod.
+ISTIO ?= 1.31
+# Each other version has a module file, which also names the Go toolchain that it needs.
+ISTIO_MOD := $(wildcard conformance/istio-$(ISTIO).mod)
+ifeq ($(ISTIO),1.31)
+JUDGE_BIN := bin
+JUDGE_GO  := $(GO)
+else ifneq ($(ISTIO_MOD),)
+JUDGE_BIN := bin/$(ISTIO)
+JUDGE_GO  := GOTOOLCHAIN=$(shell sed -n 's/^toolchain //p' $(ISTIO_MOD)) GOFLAGS='$(GOFLAGS) -modfile=$(notdir $(ISTIO_MOD)) -tags=istio$(ISTIO)' $(GO)
+else
+$(error ISTIO=$(ISTIO) needs conformance/istio-$(ISTIO).mod)
+endif
+
+CONFORM := cd conformance && $(JUDGE_BIN)/conform -plugin ../$(BIN) -complete -q
+GENMESH := $(JUDGE_BIN)/genmesh
+MESHES  := $(JUDGE_BIN)/seeds
 CASES   := $(wildcard testdata/cases/*/input.yaml testdata/cases/*/base.yaml testdata/cases/*/head.yaml)
 REGRESS := $(wildcard testdata/regressions/*.yaml)
 # Random meshes with fixed seeds; conformance-full has fresh ones, from BASE on.
@@ -249,30 +265,37 @@ FULL    ?= 2000
 BASE    ?= $(shell date +%s)
 
 # conform caches results by the hash of the judge's binary, which must therefore not contain the commit.
-conformance-build: build ## Build istiod's generator and the conformance tools (needs the Go module proxy)
+conformance-build: build ## Build istiod's generator and the conformance tools (needs the Go module proxy; ISTIO=1.32 selects that version)
 	$(GO) build -buildvcs=false -o bin/ ./internal/dev/messages
-	cd conformance && $(GO) build -buildvcs=false -o bin/ ./cmd/...
+	cd conformance && $(JUDGE_GO) build -buildvcs=false -o $(JUDGE_BIN)/ ./cmd/...
 
 # The judge is lenient: the regressions api-* set fields together that Istio's
 # validation refuses, to have them all judged.
-conformance: conformance-build ## Compare with istiod's own generators: samples, cases, shapes, regressions, $(SEEDS) random meshes
+# The module's own tests read Istio's charts and recordings of one version.
+conformance: conformance-build ## Compare with the generators of istiod $(ISTIO): samples, cases, shapes, regressions, random meshes of each family
+ifeq ($(ISTIO_MOD),)
 	cd conformance && MESH_AUDIT_JUDGE=$(CURDIR)/conformance/bin/judge $(GO) test -vet=off -timeout 30m ./...
-	cd conformance && rm -rf bin/seeds bin/samples-meshes bin/shapes && bin/genmesh -seed 1 -n $(SEEDS) -o bin/seeds && \
-	  bin/genmesh -shape all -o bin/shapes && bin/samples -o bin/samples-meshes
-	cd conformance && for seed in 1 2 3 4 5 6; do bin/genmesh -clusters -seed $$seed -n 1 -o bin/seeds || exit 1; done
-	cd conformance && for seed in 11 17 19 29 34 35; do bin/genmesh -ambient -seed $$seed -n 1 -o bin/seeds || exit 1; done
-	cd conformance && bin/genmesh -families pools -seed 1 -n 8 -o bin/seeds && \
-	  bin/genmesh -families compliance,gateways,gatewayapi,pools -seed 101 -n 4 -o bin/seeds
-	cd conformance && for seed in 1 3 6; do bin/genmesh -clusters -ambient -seed $$seed -o bin/seeds || exit 1; done
-	cd conformance && for seed in 103 112; do bin/genmesh -clusters -ambient -families gatewayapi -seed $$seed -o bin/seeds || exit 1; done
-	$(GO) run ./internal/dev/meshtest/cmd -n 18 -o conformance/bin/seeds
-	$(CONFORM) -messages ../bin/messages -lenient -bytes-bars -rules rules.md $(addprefix ../,$(CASES) $(REGRESS)) bin/shapes/* bin/seeds/* bin/samples-meshes/*
+endif
+	cd conformance && rm -rf $(MESHES) $(JUDGE_BIN)/samples-meshes $(JUDGE_BIN)/shapes && $(GENMESH) -seed 1 -n $(SEEDS) -o $(MESHES) && \
+	  $(GENMESH) -shape all -o $(JUDGE_BIN)/shapes && \
+	  $(JUDGE_BIN)/samples -istio "$$($(JUDGE_GO) list -m -f '{{.Dir}}' istio.io/istio)" -o $(JUDGE_BIN)/samples-meshes
+	cd conformance && for seed in 1 2 3 4 5 6; do $(GENMESH) -clusters -seed $$seed -n 1 -o $(MESHES) || exit 1; done
+	cd conformance && for seed in 11 17 19 29 34 35; do $(GENMESH) -ambient -seed $$seed -n 1 -o $(MESHES) || exit 1; done
+	cd conformance && $(GENMESH) -families pools -seed 1 -n 8 -o $(MESHES) && \
+	  $(GENMESH) -families compliance,gateways,gatewayapi,pools -seed 101 -n 4 -o $(MESHES)
+	cd conformance && for seed in 1 3 6; do $(GENMESH) -clusters -ambient -seed $$seed -o $(MESHES) || exit 1; done
+	cd conformance && for seed in 103 112; do $(GENMESH) -clusters -ambient -families gatewayapi -seed $$seed -o $(MESHES) || exit 1; done
+	$(GO) run ./internal/dev/meshtest/cmd -n 18 -o conformance/$(MESHES)
+	$(CONFORM) -messages ../bin/messages -lenient -bytes-bars -rules rules.md $(addprefix ../,$(CASES) $(REGRESS)) \
+	  $(JUDGE_BIN)/shapes/* $(MESHES)/* $(JUDGE_BIN)/samples-meshes/*
 
 conformance-full: conformance-build ## Compare on $(FULL) random meshes with fresh seeds (BASE=N starts at seed N; an interrupted run resumes)
-	@echo "seeds from $(BASE); to go on: make conformance-full BASE=$(BASE) FULL=$(FULL)"
-	cd conformance && rm -rf bin/full && bin/genmesh -seed $(BASE) -n $(FULL) -o bin/full
-	$(CONFORM) -bytes-bars bin/full/*
+	@echo "seeds from $(BASE); to go on: make conformance-full ISTIO=$(ISTIO) BASE=$(BASE) FULL=$(FULL)"
+	cd conformance && rm -rf $(JUDGE_BIN)/full && $(GENMESH) -seed $(BASE) -n $(FULL) -o $(JUDGE_BIN)/full
+	$(CONFORM) -bytes-bars $(JUDGE_BIN)/full/*
+ifeq ($(ISTIO_MOD),)
 	cd conformance && MESH_AUDIT_JUDGE=$(CURDIR)/conformance/bin/judge $(GO) test -vet=off -v -timeout 30m -run TestSuggest . -suggest-meshes 100
+endif
 
 ENVOY_SEED   := $(or $(ENVOY_SEED),$(BASE))
 ENVOY_MESHES ?= 20
@@ -343,9 +366,9 @@ proxy-memory-fit: ## Fit the proxy memory model to the recorded measurements, an
 	$(GO) test -vet=off -count=1 -v -run TestFit ./internal/predict/proxymem -update
 	$(GO) test -vet=off -count=1 -v -run TestUnseenMeshes ./internal/predict/proxymem
 
-conformance-record: ## Record istiod's output for make test (testdata/oracle, regressions, multicluster)
-	conformance/record.sh 1 $(SEEDS)
-	conformance/record-clusters.sh
+conformance-record: conformance-build ## Record the output of istiod $(ISTIO) for make test (testdata/oracle, regressions, multicluster)
+	conformance/record.sh $(ISTIO) conformance/$(JUDGE_BIN)
+	conformance/record-clusters.sh $(ISTIO) conformance/$(JUDGE_BIN)
 
 pushes-record: conformance-build ## Record the pushes that istiod sends after each change (testdata/pushes)
 	conformance/record-pushes.sh

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
 
 // runCI runs a copy of .ci/run, in which make is the given script and every other program succeeds.
@@ -122,5 +124,27 @@ func TestPatternsNameExistingTests(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// Users who name no version get the default, so the long run must compare its predictions with istiod.
+func TestDefaultIstioVersionHasAJudge(t *testing.T) {
+	minor := snapshot.DefaultVersion[:strings.LastIndex(snapshot.DefaultVersion, ".")]
+	output, _ := runCI(t, "", "--long")
+	if !strings.Contains(output, "make conformance ISTIO="+minor+"\n") {
+		t.Errorf("the long run does not compare with Istio %s:\n%s", minor, output)
+	}
+	constants := "conformance/internal/report/istio" + strings.ReplaceAll(minor, ".", "") + ".go"
+	source, err := os.ReadFile(constants)
+	if err != nil {
+		t.Fatal(err)
+	}
+	requirements, err := os.ReadFile("conformance/istio-" + minor + ".mod")
+	if err != nil {
+		t.Fatal(err)
+	}
+	pinned := regexp.MustCompile(`istio\.io/istio v\S+`).Find(requirements)
+	if !strings.Contains(string(source), `Module = "`+string(pinned)+`"`) {
+		t.Errorf("%s does not name %q, which the module file requires", constants, pinned)
 	}
 }

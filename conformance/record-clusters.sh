@@ -1,16 +1,24 @@
 #!/usr/bin/env bash
-# Records istiod's output for random multicluster meshes in testdata/multicluster, for make test.
-# Usage: conformance/record-clusters.sh, after make conformance-build
+# Records istiod's output for random multicluster meshes, for make test.
+# Usage: conformance/record-clusters.sh VERSION DIRECTORY_OF_PROGRAMS, as in make conformance-record
 set -euo pipefail
 cd "$(dirname "$0")/.."
-bin=${CONFORMANCE_BIN:-conformance/bin}
-out=testdata/multicluster
+version=$1 bin=$2
+# The seeds of sidecar meshes have no Gateway API gateways, so they need no completion.
+if [ "$version" = 1.31 ]; then
+  out=testdata/multicluster
+  sidecar_seeds=(1 2 3 4 6 9 13 23 29 31 33 1225015)
+  ambient_seeds=(1 3 6 1550023 1550027)
+else
+  out=testdata/multicluster-$version
+  sidecar_seeds=(2 33)
+  ambient_seeds=(1 3 6)
+fi
 rm -rf "$out"
-# These seeds have no Gateway API gateways, so they need no completion.
-for seed in 1 2 3 4 6 9 13 23 29 31 33 1225015; do
+for seed in "${sidecar_seeds[@]}"; do
   "$bin/genmesh" -clusters -seed "$seed" -o "$out"
 done
-for seed in 1 3 6 1550023 1550027; do
+for seed in "${ambient_seeds[@]}"; do
   "$bin/genmesh" -clusters -ambient -seed "$seed" -o "$out"
 done
 # In ambient mode, every pod is a workload record, including the one that completion adds for istiod.

@@ -1,64 +1,48 @@
 #!/usr/bin/env bash
-# Records what istiod's own generators send, so that the plugin's ordinary tests
-# check fidelity without building Istio: for the demo mesh and random meshes, the
-# completed input and the judge's answer, in testdata/oracle/<istio version>/; and
-# the answers beside the meshes of testdata/regressions.
-# Usage: conformance/record.sh FIRST_SEED LAST_SEED
-# The answers of other versions, in folders beside this one's, are kept as they are.
-# In each folder, the meshes named gateway-api-* have the Gateway API and Ingresses, and waypoints-* use ambient mode.
-# Those named with-pools-* have InferencePools, and with-compliance-* set each COMPLIANCE_POLICY.
+# Records istiod's output, so that make test compares predictions with it without building Istio.
+# It writes each completed mesh and its output to testdata/oracle/VERSION, and updates that version's output in testdata/regressions.
+# Usage: conformance/record.sh VERSION DIRECTORY_OF_PROGRAMS, as in make conformance-record
 # Several tests select meshes by position, so the name of a new family must sort last.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-first=${1:-1} last=${2:-50} bin=conformance/bin
-version=1.31
+version=$1 bin=$2
 out=testdata/oracle/$version
-make -s build
-(cd conformance && CGO_ENABLED=0 go build -buildvcs=false -trimpath -o bin/ ./cmd/judge ./cmd/genmesh)
-rm -rf "$out" && mkdir -p "$out"
+mkdir -p "$out"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
+# Usage: record NAME INPUT_FLAG...
 record() {
   local name=$1
-  "$bin/judge" -f "$work/$name.yaml" -repeat 6 -o "$work/$name.json" || return 1
+  bin/kubectl-mesh_audit complete -q --istio-version "$version" "${@:2}" >"$work/$name.yaml"
+  "$bin/judge" -f "$work/$name.yaml" -repeat 6 -o "$work/$name.json"
   gzip -9 -n -c "$work/$name.yaml" >"$out/$name.yaml.gz"
   gzip -9 -n -c "$work/$name.json" >"$out/$name.json.gz"
 }
 
-bin/kubectl-mesh_audit complete --demo --istio-version $version >"$work/demo.yaml"
-record demo
-for seed in $(seq "$first" "$last"); do
-  name=$(printf 'seed-%04d' "$seed")
-  "$bin/genmesh" -seed "$seed" -without gateway.networking.k8s.io >"$work/raw.yaml"
-  bin/kubectl-mesh_audit complete -q --istio-version $version -f "$work/raw.yaml" >"$work/$name.yaml" || continue
-  record "$name" || echo "not recorded: $name" >&2
-done
-for seed in $(seq 1 12); do
-  name=$(printf 'gateway-api-%04d' "$seed")
-  "$bin/genmesh" -families gatewayapi -seed "$seed" >"$work/raw.yaml"
-  bin/kubectl-mesh_audit complete -q --istio-version $version -f "$work/raw.yaml" >"$work/$name.yaml" || continue
-  record "$name" || echo "not recorded: $name" >&2
-done
-for seed in 2 11 19 27 33 34; do
-  name=$(printf 'waypoints-%04d' "$seed")
-  "$bin/genmesh" -ambient -seed "$seed" >"$work/raw.yaml"
-  bin/kubectl-mesh_audit complete -q --istio-version $version -f "$work/raw.yaml" >"$work/$name.yaml"
-  record "$name"
-done
-for seed in 1 2 3 4; do
-  name=$(printf 'with-pools-%04d' "$seed")
-  "$bin/genmesh" -families pools -seed "$seed" >"$work/raw.yaml"
-  bin/kubectl-mesh_audit complete -q --istio-version $version -f "$work/raw.yaml" >"$work/$name.yaml"
-  record "$name"
-done
-for seed in 1 2 3; do
-  name=$(printf 'with-compliance-%04d' "$seed")
-  "$bin/genmesh" -ambient -families compliance,gateways -seed "$seed" >"$work/raw.yaml"
-  bin/kubectl-mesh_audit complete -q --istio-version $version -f "$work/raw.yaml" >"$work/$name.yaml"
-  record "$name"
-done
-for mesh in testdata/regressions/*.yaml; do
-  [ -e "$mesh" ] || continue
-  "$bin/judge" -f "$mesh" -lenient -repeat 6 -o "${mesh%.yaml}.json"
+# Usage: record_family NAME SEEDS GENMESH_FLAG...
+record_family() {
+  local family=$1 seeds=$2 seed
+  rm -f "$out/$family"-*
+  for seed in $seeds; do
+    "$bin/genmesh" -seed "$seed" "${@:3}" >"$work/raw.yaml"
+    record "$(printf '%s-%04d' "$family" "$seed")" -f "$work/raw.yaml"
+  done
+}
+
+# Other tests also use the meshes of 1.31 as their input, so that version has more of them.
+if [ "$version" = 1.31 ]; then
+  record demo --demo
+  record_family seed "$(seq 50)" -without gateway.networking.k8s.io
+  record_family gateway-api "$(seq 12)" -families gatewayapi
+else
+  record_family seed "$(seq 2)" -without gateway.networking.k8s.io
+  record_family with-gateway-api "$(seq 4)" -families gatewayapi
+fi
+record_family waypoints '2 11 19 27 33 34' -ambient
+record_family with-pools "$(seq 4)" -families pools
+record_family with-compliance "$(seq 3)" -ambient -families compliance,gateways
+
+for recording in $(grep -l "\"istioVersion\": *\"$version\"" testdata/regressions/*.json); do
+  "$bin/judge" -f "${recording%.json}.yaml" -lenient -repeat 6 -o "$recording"
 done

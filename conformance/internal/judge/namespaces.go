@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"istio.io/istio/pkg/kube"
+	"istio.io/istio/pkg/kube/multicluster"
 	"istio.io/istio/pkg/test"
 )
 
@@ -38,11 +39,9 @@ func (s *server) entriesCluster() kube.Client {
 	if !field.IsValid() {
 		return nil
 	}
-	controller := reflect.NewAt(field.Type().Elem(), field.UnsafePointer())
-	cluster := controller.MethodByName("ConfigCluster")
+	cluster := field.Elem().FieldByName("configCluster")
 	if !cluster.IsValid() {
 		return nil
 	}
-	client, _ := cluster.Call(nil)[0].Elem().FieldByName("Client").Interface().(kube.Client)
-	return client
+	return (*multicluster.Cluster)(cluster.UnsafePointer()).Client
 }

@@ -4,7 +4,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	networking "istio.io/api/networking/v1alpha3"
-	"istio.io/istio/pilot/pkg/config/memory"
 	"istio.io/istio/pilot/pkg/features"
 	"istio.io/istio/pilot/pkg/model"
 	"istio.io/istio/pilot/pkg/serviceregistry/aggregate"
@@ -12,7 +11,6 @@ import (
 	"istio.io/istio/pilot/pkg/serviceregistry/serviceentry"
 	"istio.io/istio/pkg/cluster"
 	"istio.io/istio/pkg/config/mesh/meshwatcher"
-	"istio.io/istio/pkg/config/schema/collections"
 	"istio.io/istio/pkg/config/schema/gvk"
 	"istio.io/istio/pkg/config/schema/gvr"
 	"istio.io/istio/pkg/kube"
@@ -72,7 +70,7 @@ func (s *server) touchSelectingEntries(t test.Failer) {
 
 // addWorkloadEntries offers a remote cluster's WorkloadEntries to its Services and to the config cluster's ServiceEntries.
 func (s *server) addWorkloadEntries(t test.Failer, m, remote *mesh.Mesh, registry *controller.FakeController) {
-	store := memory.NewController(memory.MakeSkipValidation(collections.Pilot))
+	store := newUnvalidatedStore()
 	entries := serviceentry.NewWorkloadEntryController(store, s.Discovery, nil, meshwatcher.NewTestWatcher(m.Config),
 		serviceentry.WithClusterID(registry.Cluster()), serviceentry.WithNetworkIDCb(registry.Network))
 	entries.AppendWorkloadHandler(registry.WorkloadInstanceHandler)
