@@ -37,6 +37,9 @@ type Release struct {
 
 	// Digest changes when the chart, version, values, patches, name or namespace change.
 	Digest string
+	// TrafficDigest is set only for a values file of istiod. It is like Digest, but only for the values that can affect traffic,
+	// and points to an empty string if there are none. Acceptance files depend on Digest.
+	TrafficDigest *string
 	// Patches is a digest of the post-renderers or Kustomize patches that may apply to the release. It is empty if there are none.
 	Patches string
 	// Rendered reports whether the release's resources are in the input.
