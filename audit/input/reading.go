@@ -235,6 +235,7 @@ func (c *comparison) mesh(ctx context.Context, r *reading, overrides snapshot.Ov
 	case r.files.Saved != nil:
 		laid := onSnapshot(r.files, overrides, c.inject)
 		out.Snapshot, out.Diagnostics = laid.Snapshot, laid.Diagnostics
+		out.savedIn = r.label
 		return out, nil
 	default:
 		if !r.completed {

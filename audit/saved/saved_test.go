@@ -65,6 +65,9 @@ func TestEveryFieldComesBack(t *testing.T) {
 			cluster.Workloads[i].NamedHosts = nil // values from an application's env must never be saved
 			cluster.Workloads[i].Placement = nil
 		}
+		for i := range cluster.Istiods {
+			cluster.Istiods[i].OmittedValues = nil // the digest of a short secret must never be saved
+		}
 	}
 	if diff := cmp.Diff(want, have, protocmp.Transform()); diff != "" {
 		t.Error(diff)

@@ -286,6 +286,8 @@ type Istiod struct {
 	// TrustedZtunnels lists the service accounts, as "namespace/name,...", that may request certificates for other pods.
 	// It is empty if unknown.
 	TrustedZtunnels string `json:"-"`
+	// OmittedValues has a digest of each value that Env omits, by variable name. Snapshot files do not have it.
+	OmittedValues map[string]string `json:"-"`
 }
 
 // SharedMeshConfig names the ConfigMap, in istiod's own namespace, that istiod

@@ -1,0 +1,24 @@
+package report
+
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+)
+
+// withSaveAgain adds the remedy for a file from another release. Without an edit, that is the only remedy.
+func (v *diffView) withSaveAgain(step nextStep) nextStep {
+	i := slices.IndexFunc(v.Gaps, func(g result.Gap) bool { return g.Code == effect.SaveAgainCode })
+	switch {
+	case i < 0:
+	case len(v.Inputs) == 0:
+		return nextStep{
+			why:  "No resource was edited, so the difference probably comes from another version of mesh-audit, or from other flags.",
+			text: v.Gaps[i].Message.NextStep,
+		}
+	case v.Result != result.GatePassed:
+		step.text = joinSentences(step.text, v.Gaps[i].Message.NextStep)
+	}
+	return step
+}
