@@ -19,6 +19,7 @@ type ledger struct {
 	details   bool // also what only a comparison needs
 	services  map[mesh.HostNamespace]*result.Service
 	remainder map[string]*result.Remainder
+	owners    map[mesh.HostNamespace]result.Ref // see ownerOf
 	// subscribers counts the proxies in Service.Proxies that also receive all workloads, so that addShared does not count them again.
 	subscribers map[*result.Service]int
 	growths     map[resizing]map[string]int64 // see growthOf
@@ -28,6 +29,7 @@ func newLedger(details bool) *ledger {
 	return &ledger{
 		details: details, subscribers: map[*result.Service]int{}, growths: map[resizing]map[string]int64{},
 		services: map[mesh.HostNamespace]*result.Service{}, remainder: map[string]*result.Remainder{},
+		owners: map[mesh.HostNamespace]result.Ref{},
 	}
 }
 
@@ -200,13 +202,28 @@ func (l *ledger) growthOf(list []*result.Resource, sizes []result.Resized) map[s
 	return growth
 }
 
+// ownerOf returns the resource that is charged for a service in all views: its definition in the first view that asks.
+func (l *ledger) ownerOf(view *mesh.View, name mesh.HostNamespace) result.Ref {
+	owner, isKnown := l.owners[name]
+	if isKnown {
+		return owner
+	}
+	svc := view.Service(name.Host, name.Namespace)
+	if svc != nil {
+		owner = svc.Ref
+	}
+	l.owners[name] = owner
+	return owner
+}
+
 // service is the entry of a service; without namespace: of a host that is none.
 func (l *ledger) service(view *mesh.View, name mesh.HostNamespace) *result.Service {
 	f := l.services[name]
 	if f == nil {
-		f = &result.Service{Host: name.Host, Namespace: name.Namespace}
+		f = &result.Service{Host: name.Host, Namespace: name.Namespace, Ref: l.ownerOf(view, name)}
 		if svc := view.Service(name.Host, name.Namespace); svc != nil {
-			f.Ref, f.Headless, f.Istiod = svc.Ref, svc.Headless(), view.LeadsToIstiod(svc)
+			f.Headless = svc.Headless()
+			f.Istiod = view.LeadsToIstiod(svc)
 			rows := view.Endpoints.Of(name.Host, name.Namespace)
 			f.Addresses, f.MTLS = distinctAddresses(rows), mtlsOf(view, rows)
 			if l.details {

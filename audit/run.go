@@ -42,7 +42,7 @@ func newRun(m *mesh.Mesh, o Options, base *Computation) *run {
 	r.o.Brief = o.Brief && !o.Details
 	r.assembly = &assembly{out: out, ledger: newLedger(o.Details), sizes: o.Sizes, excluded: map[string][]scope.Exclusion{}}
 	if o.Costs && base == nil {
-		r.costs = cost.NewLedger(restOf)
+		r.costs = cost.NewLedger(restOf, r.ledger.ownerOf)
 	}
 	if o.Details {
 		out.ObjectsFormat = objectsFormat

@@ -133,7 +133,7 @@ func TestLargeMessages(t *testing.T) {
 		a := &result.Audit{Proxies: []result.Proxy{{}}, Groups: []result.Group{{Kind: tt.kind, Proxies: 1}}, Scopes: []result.Scope{{}}}
 		a.Scopes[0].Resources.WDS, a.Groups[0].Bytes.WDS = slices.Repeat([]*result.Resource{{Name: uid}}, int(tt.count)), tt.bytes
 		var got []int64
-		for _, m := range cost.NewLedger(nil).Costs(a, &audit.Mesh{}).LargeMessages {
+		for _, m := range cost.NewLedger(nil, nil).Costs(a, &audit.Mesh{}).LargeMessages {
 			got = append(got, m.Limit)
 		}
 		if !slices.Equal(got, tt.want) {
