@@ -248,7 +248,7 @@ func (o *explainOptions) run(ctx context.Context, g *global, arguments []string)
 	p, err := o.selection.one(g, m, from, in.Diagnostics)
 	if p.AssumedFor != "" {
 		g.notef("note: %s is %s.", o.selection.asked, unseen.Sidecars([]string{p.AssumedFor}, 1))
-	} else if p.Idle {
+	} else if p.Idle && len(o.down) == 0 { // an outage also makes pods idle
 		g.notef("note: simulating the next run of %s.", o.selection.asked)
 	}
 	if err != nil && o.selection.isSystemClient() && args == 2 && o.resource == "" && o.configDump == "" {
