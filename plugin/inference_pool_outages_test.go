@@ -119,3 +119,22 @@ func TestPoolCauses(t *testing.T) {
 	m.explain(poolRequest, m.route, noVerdict, "depends on an InferencePool")
 	m.explain(poolRequest, m.edited("number: 8000", "number: 8001"), noVerdict, "spec.targetPorts: the pool has target port 8001")
 }
+
+// The versions come from the announcements of Istio's patch releases (GWA-54).
+func TestEachBackendHasItsOwnPicker(t *testing.T) {
+	m := newPoolParts(t)
+	split := strings.Replace(m.route, "name: chat}", "name: chat, weight: 3}, {name: web, port: 80, weight: 1}", 1)
+	hidden := m.file(split + m.pool + m.servers + m.hiddenPicker() + m.pickerPods)
+	explain := append([]string{"explain", "-f", hidden}, strings.Fields(poolRequest)...)
+	for _, version := range []string{"1.29.9", "1.30.6", "1.31.2", "1.32.0"} {
+		m.expect(breaks, "500 for 75% of requests", append(explain, "--istio-version", version)...)
+	}
+	for _, version := range []string{"1.29.8", "1.30.5", "1.31.1"} { // the last backend has no picker
+		m.expect(passes, "Works", append(explain, "--istio-version", version)...)
+	}
+	working := m.file(m.edited(m.route, split))
+	m.expect(breaks, pickerFailure, "diff", working, hidden, "--fail-on", "lost", "--istio-version", "1.32.0")
+	explain = append([]string{"explain", "-f", working, "--istio-version", "1.32.0"}, strings.Fields(poolRequest)...)
+	m.expect(passes, "Works", explain...)
+	m.omits("typed_per_filter_config", explain...)
+}

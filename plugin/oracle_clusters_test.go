@@ -13,12 +13,12 @@ import (
 
 // TestOracleClusters compares multicluster predictions with istiod's recorded output (conformance/record-clusters.sh).
 func TestOracleClusters(t *testing.T) {
-	meshes, err := filepath.Glob("../testdata/multicluster/*clusters-*")
+	meshes, err := filepath.Glob("../testdata/multicluster*/*clusters-*")
 	if err != nil || len(meshes) < 10 {
 		t.Fatalf("%d recordings, %v", len(meshes), err)
 	}
 	for _, mesh := range meshes {
-		t.Run(filepath.Base(mesh), func(t *testing.T) {
+		t.Run(filepath.Base(filepath.Dir(mesh))+"/"+filepath.Base(mesh), func(t *testing.T) {
 			t.Parallel()
 			var want recording
 			if err := json.Unmarshal(unzip(t, filepath.Join(mesh, "istiod.json.gz")), &want); err != nil {
@@ -40,12 +40,12 @@ func TestOracleClusters(t *testing.T) {
 
 // The summary of all proxies shares resources between clusters. It must equal the report that is compared with istiod.
 func TestOracleClustersSummary(t *testing.T) {
-	meshes, err := filepath.Glob("../testdata/multicluster/*clusters-*")
+	meshes, err := filepath.Glob("../testdata/multicluster*/*clusters-*")
 	if err != nil || len(meshes) < 10 {
 		t.Fatalf("%d recordings, %v", len(meshes), err)
 	}
 	for _, mesh := range meshes {
-		t.Run(filepath.Base(mesh), func(t *testing.T) {
+		t.Run(filepath.Base(filepath.Dir(mesh))+"/"+filepath.Base(mesh), func(t *testing.T) {
 			t.Parallel()
 			local, flags := unpackClusters(t, mesh)
 			compareSummary(t, local, flags...)

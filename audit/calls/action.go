@@ -131,7 +131,7 @@ func (w *walk) forward(t trail, r *request, to chosen, action *routev3.RouteActi
 	}
 	for _, s := range shares {
 		t.effects.weighted = s.weight
-		w.upstream(t.part(s.of).mayBe(unsimulated(s.weight)), s.cluster, notFound, w.rewritten(r, to, action, s.weight, s.cluster))
+		w.upstream(t.part(s.of).toBackend(s.weight, to.picker), s.cluster, notFound, w.rewritten(r, to, action, s.weight, s.cluster))
 	}
 }
 

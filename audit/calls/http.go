@@ -52,6 +52,7 @@ type chosen struct {
 	route  *routev3.Route       // nil: none
 	secure bool                 // it has to come by TLS, and does not
 	quiet  bool                 // the router does not add x-envoy-original-* headers
+	picker string               // the name of the filter that calls endpoint pickers, if the route configures it
 }
 
 // perFilter is the most specific configuration that a route has for a filter.

@@ -25,7 +25,7 @@ func (f *Finder) notShared(p *mesh.Proxy, svc *mesh.Service, rows []*mesh.Endpoi
 		if !slices.ContainsFunc(rows, func(e *mesh.Endpoint) bool { return e.Cluster == remote.Cluster }) {
 			continue
 		}
-		if c, found := f.notSharedBy(p, svc.In(remote.Cluster), remote); found {
+		if c, found := f.notSharedBy(p, svc.In(remote.Cluster), remote, rows); found {
 			c.Word = NoEndpoint
 			out = append(out, c)
 		}
@@ -34,10 +34,11 @@ func (f *Finder) notShared(p *mesh.Proxy, svc *mesh.Service, rows []*mesh.Endpoi
 }
 
 // notSharedBy returns what keeps a proxy from the endpoints of one remote cluster. That cluster's Service can be nil.
-func (f *Finder) notSharedBy(p *mesh.Proxy, own *mesh.Service, remote *mesh.View) (c result.Cause, found bool) {
+func (f *Finder) notSharedBy(p *mesh.Proxy, own *mesh.Service, remote *mesh.View, rows []*mesh.Endpoint) (c result.Cause, found bool) {
 	view, network := p.View, remote.Ambient.Network
 	isZtunnel := p.IsPlain() && mesh.IsAmbient(p.Pod)
 	hasGateway := slices.ContainsFunc(view.Ambient.Gateways, func(g mesh.AmbientGateway) bool { return g.Network == network })
+	hasAmbientPods := slices.ContainsFunc(rows, func(e *mesh.Endpoint) bool { return e.Cluster == remote.Cluster && e.Ambient })
 	switch {
 	case own == nil, p.IsPlain() && !isZtunnel:
 		return c, false
@@ -49,6 +50,8 @@ func (f *Finder) notSharedBy(p *mesh.Proxy, own *mesh.Service, remote *mesh.View
 	case p.Kind == mesh.SidecarProxy && !isZtunnel:
 		c = result.Cause{Object: own.Ref, Text: "the pods are in network " + network + ". A sidecar reaches another network only through " +
 			"a gateway for Istio mutual TLS (port 15443), and only pods with a sidecar"}
+	case p.Kind == mesh.RouterProxy && view.Behaviours.GatewaysByProtocol && !hasAmbientPods: // the gateway does not use HBONE
+		return c, false
 	case p.IsIngress() && !view.Flags.IngressMultiNetwork:
 		c = istiodVariable(view, "AMBIENT_ENABLE_MULTI_NETWORK_INGRESS", network)
 	case p.Kind == mesh.WaypointProxy && !view.Flags.WaypointMultiNetwork:

@@ -37,6 +37,7 @@ type HBONEBehaviors struct {
 	EnvoyFilterTargetRefs   bool // WP-13: EnvoyFilters attach by targetRefs, not by workloadSelector
 	PeerTraceTags           bool // WP-13: spans describe the source and destination workloads
 	ServiceTelemetry        bool // WP-13: the Telemetry resources of a service's namespace apply
+	OwnTelemetry            bool // WP-13: those that target the waypoint also apply to the services of other namespaces
 }
 
 const (

@@ -160,6 +160,9 @@ func (v *View) resourceGateways(object *snapshot.Routing) []NetworkGateway {
 			}
 			if l.Protocol == "HBONE" {
 				g.HBONEPort = g.Port
+				if v.Behaviours.GatewaysByProtocol {
+					g.Port = 0
+				}
 				out = append(out, g)
 			}
 		}

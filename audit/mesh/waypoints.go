@@ -201,7 +201,7 @@ func (v *View) bindService(s *Service, object *snapshot.Meta) WaypointBinding {
 		return WaypointBinding{}
 	}
 	b := v.bindWaypoint(object, "service")
-	if b.Waypoint != nil && s.Visibility == NamespaceOnly && b.Waypoint.Namespace != s.Namespace {
+	if s.isHiddenFrom(b.Waypoint) {
 		b.Waypoint, b.Problem = nil, WaypointNotVisible
 	}
 	if b.Waypoint == nil {
@@ -216,7 +216,17 @@ func (v *View) bindService(s *Service, object *snapshot.Meta) WaypointBinding {
 	if v.Behaviours.Ambient.CanaryWaypoints {
 		v.bindCanary(&b, object)
 	}
+	if v.Behaviours.Ambient.CanaryVisibility && s.isHiddenFrom(b.Canary) {
+		b.Canary = nil
+		b.CanaryWeight = 0
+		b.CanaryProblem = WaypointNotVisible
+	}
 	return b
+}
+
+// isHiddenFrom reports whether serviceEntryVisibility keeps a service from a waypoint, which can be nil.
+func (s *Service) isHiddenFrom(w *Waypoint) bool {
+	return w != nil && s.Visibility == NamespaceOnly && w.Namespace != s.Namespace
 }
 
 // bindCanary reads the canary labels. They are inherited from the namespace only if the primary waypoint is.

@@ -15,6 +15,7 @@ type networkGateway struct {
 	network, cluster, address string
 	port, hbonePort           uint32
 	resource                  string // the Gateway API Gateway; istiod counts it separately from a Service with the same address
+	isNested                  bool   // an endpoint is reached through hbonePort; see pathTo
 }
 
 // networkGateways are the east-west gateways of a view (EDS-9; Istio

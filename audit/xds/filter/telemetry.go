@@ -35,19 +35,23 @@ func (b *Builder) telemetries(p *mesh.Proxy, svc *mesh.Service) []*telemetry.Tel
 	if p.Namespace != root {
 		wide(p.Namespace)
 	}
-	namespace := p.Namespace
-	if svc != nil && svc.Namespace != namespace && b.View.Behaviours.HBONE.ServiceTelemetry {
-		namespace = svc.Namespace
-		wide(namespace)
-	}
-	for _, t := range b.View.Policies.Telemetries {
-		if t.Namespace != namespace || scope.IsNamespaceWide(t.Spec) {
-			continue
-		}
-		if scope.AttachesForService(t.Spec, t.Namespace, p, svc) {
-			out = append(out, t.Spec)
+	attached := func(namespace string) {
+		for _, t := range b.View.Policies.Telemetries {
+			if t.Namespace == namespace && !scope.IsNamespaceWide(t.Spec) && scope.AttachesForService(t.Spec, t.Namespace, p, svc) {
+				out = append(out, t.Spec)
+			}
 		}
 	}
+	behaviors := &b.View.Behaviours.HBONE
+	if svc == nil || svc.Namespace == p.Namespace || !behaviors.ServiceTelemetry {
+		attached(p.Namespace)
+		return out
+	}
+	wide(svc.Namespace)
+	if behaviors.OwnTelemetry {
+		attached(p.Namespace)
+	}
+	attached(svc.Namespace)
 	return out
 }
 

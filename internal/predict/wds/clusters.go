@@ -102,15 +102,17 @@ func (b *builder) splitHorizon() {
 	}
 }
 
-// gatewayOf returns the first gateway of a network, or nil. Before 1.32, istiod takes any of them.
-func (b *builder) gatewayOf(network string) *mesh.AmbientGateway {
-	gateways := b.view.Ambient.Gateways
-	for i := range gateways {
-		if gateways[i].Network == network {
-			return &gateways[i]
+// gatewayOf returns the gateway of a network that sorts first by namespace, name and address, or nil.
+// Before 1.29.8, 1.30.5 and 1.31.2, istiod takes any of them (AMC-5).
+func (b *builder) gatewayOf(network string) (first *mesh.AmbientGateway) {
+	key := func(g *mesh.AmbientGateway) string { return g.Namespace + "/" + g.Name + "/" + g.Address }
+	for i := range b.view.Ambient.Gateways {
+		g := &b.view.Ambient.Gateways[i]
+		if g.Network == network && (first == nil || key(g) < key(first)) {
+			first = g
 		}
 	}
-	return nil
+	return first
 }
 
 func (b *builder) splitHorizonWorkload(s *Service, g *mesh.AmbientGateway, capacity uint32) *Workload {

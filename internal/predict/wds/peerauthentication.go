@@ -29,13 +29,14 @@ type peerAuthentication = snapshot.Config[*security.PeerAuthentication]
 type peerAuthentications struct {
 	root        string
 	byNamespace map[string][]*peerAuthentication // oldest first
+	strictPorts bool                             // see mesh.AmbientBehaviors
 }
 
 var anyPrincipal = []StringMatch{{Type: Presence}}
 
 func (b *builder) addPeerAuthentications() {
 	all := b.view.Ambient.PeerAuthentications
-	b.peers = peerAuthentications{b.view.RootNamespace, map[string][]*peerAuthentication{}}
+	b.peers = peerAuthentications{b.view.RootNamespace, map[string][]*peerAuthentication{}, b.view.Behaviours.Ambient.StrictPorts}
 	for _, p := range all {
 		b.peers.byNamespace[p.Namespace] = append(b.peers.byNamespace[p.Namespace], p)
 	}
@@ -78,7 +79,8 @@ func (a *peerAuthentications) convert(p *peerAuthentication) (groups []Group) {
 	}
 	namespace, root := a.oldest(p.Namespace, hasNoSelector), a.oldest(a.root, hasNoSelector)
 	strictRoot := modeOf(namespace) == modeUnset && modeOf(root) == modeStrict
-	skipsStrictPorts := cmp.Or(modeOf(p), modeOf(namespace)) == modeStrict || strictRoot
+	inheritsRoot := modeOf(p) == modeUnset || !a.strictPorts
+	skipsStrictPorts := cmp.Or(modeOf(p), modeOf(namespace)) == modeStrict || strictRoot && inheritsRoot
 	exemptsPorts := cmp.Or(modeOf(p), modeOf(cmp.Or(namespace, root))) == modeStrict
 
 	var exemptions Group

@@ -1,7 +1,7 @@
 package istiodenv
 
 // table has every variable that Istio has registered in pilot/pkg/features or pkg/features since 1.3.
-// TestEveryFeatureFlagIsClassified in the conformance module compares it with the release that the module pins.
+// TestEveryFeatureFlagIsClassified in the conformance module compares it with each release that the module pins.
 var table = []struct {
 	Variable
 	names []string
@@ -61,7 +61,7 @@ var table = []struct {
 		"BLOCKED_CIDRS_IN_JWKS_URIS", "PILOT_DRAINING_LABEL", "PILOT_IGNORE_RESOURCES", "PILOT_INCLUDE_RESOURCES",
 	}},
 	{Variable{Effect: Unmodeled, Default: "false"}, []string{
-		"ENABLE_MCS_AUTO_EXPORT", "ENABLE_MCS_CLUSTER_LOCAL", "ENABLE_MCS_HOST",
+		"AMBIENT_ENABLE_TLS_PROXY_HTTP_METRICS", "ENABLE_MCS_AUTO_EXPORT", "ENABLE_MCS_CLUSTER_LOCAL", "ENABLE_MCS_HOST",
 		"ENABLE_MCS_SERVICE_DISCOVERY", "ISTIO_MULTIROOT_MESH", "JWKS_RESOLVER_INSECURE_SKIP_VERIFY",
 	}},
 	{Variable{Effect: Unmodeled, Default: "true"}, []string{
