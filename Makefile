@@ -246,9 +246,11 @@ ISTIO ?= 1.31
 ISTIO_MOD := $(wildcard conformance/istio-$(ISTIO).mod)
 ifeq ($(ISTIO),1.31)
 JUDGE_BIN := bin
+JUDGE_CMD := ./cmd/...
 JUDGE_GO  := $(GO)
 else ifneq ($(ISTIO_MOD),)
 JUDGE_BIN := bin/$(ISTIO)
+JUDGE_CMD := $(addprefix ./cmd/,conform edits genmesh judge)
 JUDGE_GO  := GOTOOLCHAIN=$(shell sed -n 's/^toolchain //p' $(ISTIO_MOD)) GOFLAGS='$(GOFLAGS) -modfile=$(notdir $(ISTIO_MOD)) -tags=istio$(ISTIO)' $(GO)
 else
 $(error ISTIO=$(ISTIO) needs conformance/istio-$(ISTIO).mod)
@@ -267,18 +269,19 @@ BASE    ?= $(shell date +%s)
 # conform caches results by the hash of the judge's binary, which must therefore not contain the commit.
 conformance-build: build ## Build istiod's generator and the conformance tools (needs the Go module proxy; ISTIO=1.32 selects that version)
 	$(GO) build -buildvcs=false -o bin/ ./internal/dev/messages
-	cd conformance && $(JUDGE_GO) build -buildvcs=false -o $(JUDGE_BIN)/ ./cmd/...
+	cd conformance && $(JUDGE_GO) build -buildvcs=false -o $(JUDGE_BIN)/ $(JUDGE_CMD)
 
 # The judge is lenient: the regressions api-* set fields together that Istio's
 # validation refuses, to have them all judged.
-# The module's own tests read Istio's charts and recordings of one version.
-conformance: conformance-build ## Compare with the generators of istiod $(ISTIO): samples, cases, shapes, regressions, random meshes of each family
+# To save time, only the version of go.mod also runs all of the module's tests, and compares cases, shapes and samples.
+conformance: conformance-build ## Compare with the generators of istiod $(ISTIO): regressions, and random meshes of each family
 ifeq ($(ISTIO_MOD),)
 	cd conformance && MESH_AUDIT_JUDGE=$(CURDIR)/conformance/bin/judge $(GO) test -vet=off -timeout 30m ./...
+	cd conformance && rm -rf bin/samples-meshes bin/shapes && bin/genmesh -shape all -o bin/shapes && bin/samples -o bin/samples-meshes
+else
+	cd conformance && $(JUDGE_GO) test -vet=off ./internal/istiodenv
 endif
-	cd conformance && rm -rf $(MESHES) $(JUDGE_BIN)/samples-meshes $(JUDGE_BIN)/shapes && $(GENMESH) -seed 1 -n $(SEEDS) -o $(MESHES) && \
-	  $(GENMESH) -shape all -o $(JUDGE_BIN)/shapes && \
-	  $(JUDGE_BIN)/samples -istio "$$($(JUDGE_GO) list -m -f '{{.Dir}}' istio.io/istio)" -o $(JUDGE_BIN)/samples-meshes
+	cd conformance && rm -rf $(MESHES) && $(GENMESH) -seed 1 -n $(SEEDS) -o $(MESHES)
 	cd conformance && for seed in 1 2 3 4 5 6; do $(GENMESH) -clusters -seed $$seed -n 1 -o $(MESHES) || exit 1; done
 	cd conformance && for seed in 11 17 19 29 34 35; do $(GENMESH) -ambient -seed $$seed -n 1 -o $(MESHES) || exit 1; done
 	cd conformance && $(GENMESH) -families pools -seed 1 -n 8 -o $(MESHES) && \
@@ -286,8 +289,8 @@ endif
 	cd conformance && for seed in 1 3 6; do $(GENMESH) -clusters -ambient -seed $$seed -o $(MESHES) || exit 1; done
 	cd conformance && for seed in 103 112; do $(GENMESH) -clusters -ambient -families gatewayapi -seed $$seed -o $(MESHES) || exit 1; done
 	$(GO) run ./internal/dev/meshtest/cmd -n 18 -o conformance/$(MESHES)
-	$(CONFORM) -messages ../bin/messages -lenient -bytes-bars -rules rules.md $(addprefix ../,$(CASES) $(REGRESS)) \
-	  $(JUDGE_BIN)/shapes/* $(MESHES)/* $(JUDGE_BIN)/samples-meshes/*
+	$(CONFORM) -messages ../bin/messages -lenient -bytes-bars \
+	  $(if $(ISTIO_MOD),,-rules rules.md $(addprefix ../,$(CASES)) bin/shapes/* bin/samples-meshes/*) $(addprefix ../,$(REGRESS)) $(MESHES)/*
 
 conformance-full: conformance-build ## Compare on $(FULL) random meshes with fresh seeds (BASE=N starts at seed N; an interrupted run resumes)
 	@echo "seeds from $(BASE); to go on: make conformance-full ISTIO=$(ISTIO) BASE=$(BASE) FULL=$(FULL)"

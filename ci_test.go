@@ -131,7 +131,7 @@ func TestPatternsNameExistingTests(t *testing.T) {
 func TestDefaultIstioVersionHasAJudge(t *testing.T) {
 	minor := snapshot.DefaultVersion[:strings.LastIndex(snapshot.DefaultVersion, ".")]
 	output, _ := runCI(t, "", "--long")
-	if !strings.Contains(output, "make conformance ISTIO="+minor+"\n") {
+	if !strings.Contains(output, "make conformance ISTIO="+minor+" ") {
 		t.Errorf("the long run does not compare with Istio %s:\n%s", minor, output)
 	}
 	constants := "conformance/internal/report/istio" + strings.ReplaceAll(minor, ".", "") + ".go"
