@@ -273,8 +273,8 @@ conformance-build: build ## Build istiod's generator and the conformance tools (
 
 # The judge is lenient: the regressions api-* set fields together that Istio's
 # validation refuses, to have them all judged.
-# To save time, only the version of go.mod also runs all of the module's tests, and compares cases, shapes and samples.
-conformance: conformance-build ## Compare with the generators of istiod $(ISTIO): regressions, and random meshes of each family
+# To save time, only the version of go.mod also runs all of the module's tests, and compares cases, regressions, shapes and samples.
+conformance: conformance-build ## Compare with the generators of istiod $(ISTIO), on random meshes of each family
 ifeq ($(ISTIO_MOD),)
 	cd conformance && MESH_AUDIT_JUDGE=$(CURDIR)/conformance/bin/judge $(GO) test -vet=off -timeout 30m ./...
 	cd conformance && rm -rf bin/samples-meshes bin/shapes && bin/genmesh -shape all -o bin/shapes && bin/samples -o bin/samples-meshes
@@ -290,7 +290,7 @@ endif
 	cd conformance && for seed in 103 112; do $(GENMESH) -clusters -ambient -families gatewayapi -seed $$seed -o $(MESHES) || exit 1; done
 	$(GO) run ./internal/dev/meshtest/cmd -n 18 -o conformance/$(MESHES)
 	$(CONFORM) -messages ../bin/messages -lenient -bytes-bars \
-	  $(if $(ISTIO_MOD),,-rules rules.md $(addprefix ../,$(CASES)) bin/shapes/* bin/samples-meshes/*) $(addprefix ../,$(REGRESS)) $(MESHES)/*
+	  $(if $(ISTIO_MOD),,-rules rules.md $(addprefix ../,$(CASES) $(REGRESS)) bin/shapes/* bin/samples-meshes/*) $(MESHES)/*
 
 conformance-full: conformance-build ## Compare on $(FULL) random meshes with fresh seeds (BASE=N starts at seed N; an interrupted run resumes)
 	@echo "seeds from $(BASE); to go on: make conformance-full ISTIO=$(ISTIO) BASE=$(BASE) FULL=$(FULL)"
