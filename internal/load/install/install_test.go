@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/Masterminds/semver/v3"
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -127,11 +128,25 @@ func TestInvalidSettings(t *testing.T) {
 
 func TestResolveVersion(t *testing.T) {
 	for declared, want := range map[string]string{
-		"v1.27.3": "1.27.3", "1.27.x": "1.27.0", "~1.27.2": "1.27.2", ">=1.20.0 <1.29.0": "1.28.0", "v1.26-latest": "1.26.0",
+		"v1.27.3": "1.27.3", "~1.27.18": "1.27.18", ">=1.28.0 <1.28.2": "1.28.1", // 1.28.1 gives pools several ports
 		"": "", "*": "", "main": "",
 	} {
 		if got, _ := resolveVersion(declared); got != want {
 			t.Errorf("resolveVersion(%q) = %q, want %q", declared, got, want)
+		}
+	}
+}
+
+// Helm and the Sail Operator install the last patch release of a range.
+func TestVersionRangeHasAllFixes(t *testing.T) {
+	for declared, minor := range map[string]int{
+		"1.27.x": 27, "~1.27.2": 27, ">=1.20.0 <1.29.0": 28, "v1.26-latest": 26, "1.30.*": 30, "v1.30-latest": 30,
+	} {
+		text, _ := resolveVersion(declared)
+		got := semver.MustParse(text)
+		behaviors := mesh.BehavioursOf(mesh.Version{Major: 1, Minor: int(got.Minor()), Patch: int(got.Patch())})
+		if int(got.Minor()) != minor || behaviors != mesh.BehavioursOf(mesh.Version{Major: 1, Minor: minor, Patch: 99}) {
+			t.Errorf("resolveVersion(%q) = %s, which is not like the last release of 1.%d", declared, text, minor)
 		}
 	}
 }
