@@ -2,6 +2,7 @@ package change
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/overlay"
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -31,11 +32,13 @@ func remoteName(d *result.Diff, cluster string) string {
 }
 
 // movesOutsideInput reports whether a request gets a new destination that only a cluster outside the input can serve,
-// or whose host depends on a variable. Nothing shows that such a destination exists, even if the outcome was also unknown before.
+// or whose host has a variable or another cluster domain.
+// Nothing shows that such a destination exists, even if the outcome was also unknown before.
 func movesOutsideInput(before, after *reach.Summary) bool {
 	return slices.ContainsFunc(after.Paths, func(p dataplane.Path) bool {
-		isVariable := p.Outcome.Reason == dataplane.ServiceNotInInput && snapshot.HasVariable(p.Backend().Host)
-		return (p.Outcome.Reason == dataplane.EndpointsNotInInput || isVariable) &&
+		host := p.Backend().Host
+		isUnresolved := p.Outcome.Reason == dataplane.ServiceNotInInput && (snapshot.HasVariable(host) || strings.Contains(host, ".svc."))
+		return (p.Outcome.Reason == dataplane.EndpointsNotInInput || isUnresolved) &&
 			!slices.ContainsFunc(before.Backends, func(b reach.BackendShare) bool { return b.Backend == p.Backend() })
 	})
 }

@@ -21,7 +21,7 @@ func (c *classifier) useReplacementGateway(v *verdict) {
 		v.Clients = nil
 		return
 	}
-	if v.After.Worst.Outcome.Reason != dataplane.NoGateway {
+	if v.After.Worst.Outcome.Reason != dataplane.NoGateway || hasOnlyAssumedGateways(c.Networks[reach.Head].Mesh, v.Request.Host) {
 		return
 	}
 	for _, other := range c.Clients {

@@ -50,5 +50,5 @@ func (c *classifier) isOnlyForGateways(view *mesh.View, earlier *mesh.VirtualSer
 	if i < 0 || slices.Contains(routes[i].Spec.GetGateways(), "mesh") {
 		return false
 	}
-	return c.attachments.Gateways(earlier.Key(), host).Len() > 0
+	return c.attachments.Gateways(earlier.Key(), host).Len() > 0 && !hasOnlyAssumedGateways(c.Networks[reach.Head].Mesh, host)
 }

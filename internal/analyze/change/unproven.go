@@ -3,6 +3,7 @@ package change
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -157,14 +158,19 @@ func gatewaysOf(m *mesh.Mesh, host string) map[string]bool {
 		for _, vs := range routesOf(view, host) {
 			for _, gateway := range view.Gateways {
 				if name := gateway.Namespace + "/" + gateway.Name; slices.Contains(vs.Spec.GetGateways(), name) {
-					ref := gateway.Ref()
-					original := snapshot.Find(m.Snapshot.Routing, keyOf(ref))
-					found[name] = gateway.Placeholder() || original != nil && original.Placeholder()
+					found[name] = isAssumedGateway(m, gateway.Ref())
 				}
 			}
 		}
 	}
 	return found
+}
+
+// hasOnlyAssumedGateways reports whether a host has routes at Gateways, and all of those Gateways are placeholders.
+// Requests that succeed there cannot make up for lost ones.
+func hasOnlyAssumedGateways(m *mesh.Mesh, host string) bool {
+	isAssumed := slices.Collect(maps.Values(gatewaysOf(m, host)))
+	return len(isAssumed) > 0 && !slices.Contains(isAssumed, false)
 }
 
 // checkDroppedPath gives no verdict if a gateway stops routing one of a Service's paths, so that the host's default backend

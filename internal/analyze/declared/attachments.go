@@ -54,6 +54,11 @@ func (a *Attachments) ServesPublicHosts(route snapshot.Key) bool {
 	return !slices.ContainsFunc(hosts.UnsortedList(), func(host string) bool { return a.Gateways(route, host).Len() == 0 })
 }
 
+// Serves reports whether a Gateway uses a route, and no public host of that route lacks a Gateway.
+func (a *Attachments) Serves(gateway, route snapshot.Key) bool {
+	return a.Gateways(route, "*").Has(gateway) && a.ServesPublicHosts(route)
+}
+
 func (a *Attachments) matchesOf(key snapshot.Key) (matches []*route) {
 	own := map[snapshot.Key]bool{key: true}
 	virtualServices(a.mesh, func(view *mesh.View, vs *mesh.VirtualService) {

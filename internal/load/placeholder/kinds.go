@@ -100,7 +100,7 @@ var kinds = map[string]kind{
 		{path: "Listeners", reason: ownName},
 	}},
 	"Gateway": {define: read((*index).addGateway), fields: []field{{path: "Servers", reason: ownName}}},
-	snapshot.GatewayKind: {reason: "package complete generates its pods and Service", fields: []field{
+	snapshot.GatewayKind: {define: read((*index).addKubernetesGateway), fields: []field{
 		{path: "Listeners", reason: ownName},
 		{path: "Addresses", reason: ownName},
 		{path: "Infrastructure", reason: "it configures the generated pods"},
