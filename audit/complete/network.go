@@ -2,16 +2,19 @@ package complete
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	admissionv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 	"sigs.k8s.io/yaml"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
 )
 
 const labelNetwork = "topology.istio.io/network"
@@ -65,6 +68,22 @@ func (c *completer) injectedNetwork(controlPlane *load.Result) (network string) 
 		}
 	}
 	return network
+}
+
+// checkNetworkLabel records that manifests lack the label which sets the network of ambient workloads,
+// although the injector's values or an east-west gateway name a network. Istio's guide sets that label with kubectl.
+func (c *completer) checkNetworkLabel() {
+	isManifests := c.around.Running == nil && c.madePods > 0
+	if !isManifests || !c.mesh.multiNetwork || c.namespaceLabel(c.mesh.namespace, labelNetwork) != "" {
+		return
+	}
+	namesNetwork := func(o load.Object) bool {
+		g, isGateway := o.Obj.(*gatewayv1.Gateway)
+		return isGateway && g.Spec.GatewayClassName == snapshot.EastWestClass && g.Labels[labelNetwork] != ""
+	}
+	if len(c.networks) > 0 || slices.ContainsFunc(c.read.Objects, namesNetwork) {
+		c.missingLabels = append(c.missingLabels, unseen.NetworkLabel(c.mesh.namespace))
+	}
 }
 
 func networkOfRegistry(meshNetworks, cluster string) (network string) {

@@ -28,7 +28,7 @@ import (
 const Format = 8
 
 // CurrentFormat returns the format that Write produces. Read also accepts all earlier formats.
-func CurrentFormat() byte { return 17 }
+func CurrentFormat() byte { return 18 }
 
 // magic begins every file; the byte 0x8f keeps it from being taken for text.
 const magic = "\x8fMESHSNAP"

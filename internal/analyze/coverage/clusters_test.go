@@ -70,7 +70,7 @@ func TestMembership(t *testing.T) {
 func TestSeveralClusters(t *testing.T) {
 	policy := inWest + object("AuthorizationPolicy", "shop/deny")
 	checkEdits(t, shop+inWest+shop, []edit{{"unknown primary", inWest, policy, blocks("runs its own istiod")}})
-	checkEdits(t, ambientShop+inWest+ambientShop, []edit{{"ambient", "port: 80,", "port: 81,", blocks("Ambient traffic between")}})
+	checkEdits(t, ambientShop+inWest+ambientShop, []edit{{"ambient", "port: 80,", "port: 81,", blocks("Use --on with a snapshot")}})
 	checkEdits(t, shop+primary("east")+inWest+shop+primary("west"), []edit{
 		{"known primary", inWest, policy, passes},
 		{"merged networks", "network: west", "network: east", blocks("no longer in different networks")},

@@ -56,7 +56,7 @@ func (n *Network) Doubt(p *Path) Doubt {
 		check := n.Doubt(p.Last().Check)
 		return Doubt{Text: check.Text, NextStep: check.NextStep}
 	case !listed:
-		return cmp.Or(n.Destination(p).PortsDoubt(), n.hostDoubt(p), n.missingBackend(p))
+		return cmp.Or(n.Destination(p).PortsDoubt(), p.GuessedSidecarDoubt(), n.hostDoubt(p), n.missingBackend(p))
 	case row != nil:
 		return cmp.Or(n.Destination(p).PortsDoubt(), row(n, p))
 	}

@@ -26,7 +26,8 @@ func (p *Path) Handling() (h Handling) {
 		}
 	}
 	f := p.Last().Flow
-	if p.Last().Hop != Container || f.Endpoint == nil {
+	reachesApplication := p.Last().Hop == Container || p.FailsAtGuessedSidecar()
+	if !reachesApplication || f.Endpoint == nil {
 		return h
 	}
 	layers := f.TLS

@@ -12,7 +12,7 @@ import (
 func ChangedHandling(before, after *Summary) (old, current dataplane.Handling, changed bool) {
 	for i := range before.Paths {
 		p := &before.Paths[i]
-		if p.Outcome.Disposition() != dataplane.Delivered {
+		if p.Outcome.Disposition() != dataplane.Delivered && !p.FailsAtGuessedSidecar() {
 			continue
 		}
 		j := slices.IndexFunc(after.Paths, func(other dataplane.Path) bool {

@@ -12,6 +12,11 @@ import (
 
 // Snapshot derives what the given format did not store, and adds a gap for what cannot be derived.
 func Snapshot(s *snapshot.Snapshot, format byte) {
+	if format < 18 {
+		for _, cluster := range s.Clusters() {
+			markGuessedSidecars(cluster)
+		}
+	}
 	if format < 17 {
 		for _, cluster := range s.Clusters() {
 			enableInference(cluster)
