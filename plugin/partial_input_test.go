@@ -157,6 +157,7 @@ func TestGuessedSidecarNeitherHidesNorProves(t *testing.T) {
 	m.expectBothWays("", poolRoute, passes, "")
 	m.expectBothWays(labeled, poolRoute, breaks, "chat.example.com")
 	m.expectBothWays(poolRoute, labeled, breaks, "chat.example.com")
+	m.omits("chat.example.com", "diff", m.file(poolRoute), m.file(poolRoute+meshtest.Namespace("models", "istio-injection: disabled")))
 	withoutTLS := outageMesh{t, strings.Replace(poolWithTLSPicker, pickerTLS, "", 1)}
 	withoutTLS.diff(poolRoute+pickerTLS, poolRoute, noVerdict, "picker")
 
@@ -213,7 +214,7 @@ func TestAmbientClustersWithoutIstiod(t *testing.T) {
 		"--remote=east="+exampleCluster(t, "east", applications), "--fail-on", "lost")
 }
 
-// Format 17 did not record that the picker's sidecar is a guess.
+// Format 17 did not record that the picker's sidecar is a guess, and gave that sidecar the default cluster domain.
 func TestCompatGuessedSidecar(t *testing.T) {
 	const snap, manifests = compatDir + "a421e890/picker.snap", compatDir + "a421e890/picker.yaml"
 	m := outageMesh{T: t}

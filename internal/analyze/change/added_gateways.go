@@ -30,10 +30,10 @@ func (f *assumedFailures) checkAddedGateways() {
 			}
 			kind, _, _ := strings.Cut(route.Kind, ".")
 			f.gaps.Block("added-gateway-omits-route", gateway,
-				effect.Problem("this Gateway is new in the input, and does not serve every host of %s %s/%s.",
-					kind, route.Namespace, route.Name).
+				effect.Problem("the added Gateway %s/%s does not serve every host of %s %s/%s.",
+					gateway.Namespace, gateway.Name, kind, route.Namespace, route.Name).
 					Explain("The route already refers to the Gateway. If the cluster has a Gateway with this name, the manifest replaces it.").
-					Next("Make the Gateway accept the route's hosts and namespace, or use --on with a cluster snapshot."))
+					Next("Make the Gateway accept the route's hosts, namespace and protocol, or use --on with a cluster snapshot."))
 		}
 	}
 }

@@ -75,7 +75,7 @@ func (a *Analysis) addOtherPhase(ctx context.Context, head Side, r *restarts) er
 			return nil
 		}
 	}
-	network := a.newNetwork(r.meshBeforeRestart(head.Mesh.Snapshot), head.Audit)
+	network := a.newNetwork(r.meshBeforeRestart(a.networks[reach.Base].Mesh.Snapshot, head.Mesh.Snapshot), head.Audit)
 	network.ShareCaches(a.networks[reach.Head])
 	a.dependsOnReadiness = true // tryWithEndpoints does not repeat this phase
 	a.networkBeforeRestart = network

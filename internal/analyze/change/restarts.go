@@ -163,7 +163,7 @@ func (r *restarts) summary(selected selection) (list []result.Restart) {
 }
 
 // meshBeforeRestart returns the head with the running proxies of the waiting pods.
-func (r *restarts) meshBeforeRestart(head *snapshot.Snapshot) *mesh.Mesh {
+func (r *restarts) meshBeforeRestart(base, head *snapshot.Snapshot) *mesh.Mesh {
 	waiting := map[*snapshot.Pod]*waitingPod{}
 	for i := range r.waiting {
 		waiting[r.waiting[i].restarted] = &r.waiting[i]
@@ -175,6 +175,7 @@ func (r *restarts) meshBeforeRestart(head *snapshot.Snapshot) *mesh.Mesh {
 		for i := range cluster.Pods {
 			if p := waiting[&cluster.Pods[i]]; p != nil {
 				p.restore(&pending.Pods[i])
+				inventory.KeepGuessedSidecars(&pending, base.In(name), p.running.Namespace)
 			}
 		}
 		snap = snap.WithCluster(name, &pending)

@@ -15,6 +15,7 @@ func Snapshot(s *snapshot.Snapshot, format byte) {
 	if format < 18 {
 		for _, cluster := range s.Clusters() {
 			markGuessedSidecars(cluster)
+			correctSidecarDomains(cluster)
 		}
 	}
 	if format < 17 {

@@ -9,7 +9,7 @@ spec:
       containers:
       - name: discovery
         image: docker.io/istio/pilot:1.31.0
-        args: [discovery]
+        args: [discovery, --domain, corp.internal]
         env:
         - {name: ENABLE_GATEWAY_API_INFERENCE_EXTENSION, value: 'true'}
 ---
