@@ -58,7 +58,11 @@ func (b *block) exceeds(n int) bool {
 func (v *diffView) blocks() []*block {
 	blocks := v.blocksWithoutReasons()
 	for _, b := range blocks {
-		b.reason = v.because(b.inputs, " or ")
+		conjunction := " or "
+		if b.changes[0].Measured {
+			conjunction = " and "
+		}
+		b.reason = v.probably(b.changes[0].Inputs...) + v.because(b.inputs, conjunction)
 	}
 	return blocks
 }

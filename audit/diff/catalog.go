@@ -199,7 +199,7 @@ func (w *wideScope) change(it *result.Change) *found {
 }
 
 func findPart(r *result.Resource, key string) (position int, found bool) {
-	return sort.Find(r.PartCount(), func(i int) int { return strings.Compare(key, partKey(r.PartAt(i))) })
+	return sort.Find(r.PartCount(), func(i int) int { return strings.Compare(key, xdslist.PartKey(r.PartAt(i))) })
 }
 
 // wideScopeOf adds the resources of the larger scope to the catalog. It returns nil if their names are not unique.
@@ -300,7 +300,7 @@ func (c *comparer) addParts(w *wideScope, xdsType string, r *result.Resource, ou
 		return
 	}
 	summarize := func(parts []*result.Part) itemSegment {
-		return newItemSegment(parts, partKey, func(p *result.Part) item { return c.itemOfPart(w, xdsType, r, p) })
+		return newItemSegment(parts, xdslist.PartKey, func(p *result.Part) item { return c.itemOfPart(w, xdsType, r, p) })
 	}
 	summaries := c.catalog.segmentsOf(w).parts.Of(r, summarize)
 	if !xdslist.IsLong(r) { // only a shared list has no service, on which the items would depend
@@ -328,7 +328,7 @@ func (c *comparer) addOverrides(w *wideScope, xdsType string, r, shared *result.
 }
 
 func (c *comparer) itemOfPart(w *wideScope, xdsType string, r *result.Resource, p *result.Part) item {
-	identity := partIdentity{itemName{w.kind, xdsType, r.Name, partKey(p)}, cmp.Or(p.Service, r.Service), p.Digest, p.By}
+	identity := partIdentity{itemName{w.kind, xdsType, r.Name, xdslist.PartKey(p)}, cmp.Or(p.Service, r.Service), p.Digest, p.By}
 	it, known := c.catalog.parts[identity]
 	if !known || p.Digest == 0 {
 		it = c.itemOf(w, w.oneSided(xdsType, r, p))

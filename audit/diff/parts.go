@@ -126,7 +126,7 @@ func unmatched(base, head []*result.Part) (gone, come []*result.Part, altered []
 	}
 	// At the end, only parts with a unique key are certain to be paired with each other.
 	endsUniquely := func(parts []*result.Part) bool {
-		return len(parts) > 1 && partKey(parts[len(parts)-2]) < partKey(parts[len(parts)-1])
+		return len(parts) > 1 && xdslist.PartKey(parts[len(parts)-2]) < xdslist.PartKey(parts[len(parts)-1])
 	}
 	for endsUniquely(base) && endsUniquely(head) {
 		if !unchangedPart(base[len(base)-1], head[len(head)-1]) {
@@ -137,10 +137,10 @@ func unmatched(base, head []*result.Part) (gone, come []*result.Part, altered []
 	taken := make([]bool, len(head))
 	byKey := map[string][]int{}
 	for j := range head {
-		byKey[partKey(head[j])] = append(byKey[partKey(head[j])], j)
+		byKey[xdslist.PartKey(head[j])] = append(byKey[xdslist.PartKey(head[j])], j)
 	}
 	take := func(p *result.Part, same func(*result.Part) bool) *result.Part {
-		for _, j := range byKey[partKey(p)] {
+		for _, j := range byKey[xdslist.PartKey(p)] {
 			if !taken[j] && same(head[j]) {
 				taken[j] = true
 				return head[j]
@@ -177,14 +177,6 @@ func unmatched(base, head []*result.Part) (gone, come []*result.Part, altered []
 	return gone, come, altered
 }
 
-// partKey is what a part is known by within its resource.
-func partKey(p *result.Part) string {
-	if p.Match != nil {
-		return *p.Match
-	}
-	return p.Name
-}
-
 // part tells of one part; nil on the side that lacks it.
 func part(xdsType string, base, head *result.Resource, before, after *result.Part) *found {
 	f := &found{base: base, head: head}
@@ -199,7 +191,7 @@ func part(xdsType string, base, head *result.Resource, before, after *result.Par
 		f.Service = cmp.Or(after.Service, head.Service, f.Service)
 	}
 	if divided(xdsType) {
-		name := partKey(cmp.Or(before, after))
+		name := xdslist.PartKey(cmp.Or(before, after))
 		f.Part = &name
 	} else {
 		bytes = head.Bytes - base.Bytes

@@ -92,7 +92,7 @@ func (c *comparer) narrowParts(n *narrowing, xdsType string, base, head *result.
 	n.divided = append(n.divided, typeName{xdsType, wide.Name})
 	var positions []int
 	for _, part := range narrow.AllParts() {
-		if position, found := findPart(wide, partKey(part)); found {
+		if position, found := findPart(wide, xdslist.PartKey(part)); found {
 			positions = append(positions, position)
 		}
 	}

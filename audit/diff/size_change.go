@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/bytecause"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
@@ -41,10 +41,8 @@ func (c *comparer) largeChange(direction int64) *result.SizeChange {
 	_, name, _ := strings.Cut(most.Workload, "/")
 	out.Workload = most.Namespace + "/" + cmp.Or(name, most.Proxies[0])
 	out.Bytes = most.Growth()
-	byInput, byHost := c.bytesByCause(most.ID, direction)
-	c.creditScaling(byInput, byHost, direction)
-	out.Inputs = largestFirst(byInput)
-	for _, host := range largestFirst(byHost) {
+	out.Inputs = bytecause.Of(c.out, out)
+	for _, host := range bytecause.Main(c.bytesByHost(most.ID), direction) {
 		for _, s := range c.head.services[host] {
 			if !s.Ref.IsZero() && !slices.Contains(out.Services, s.Ref) {
 				out.Services = append(out.Services, s.Ref)
@@ -54,9 +52,9 @@ func (c *comparer) largeChange(direction int64) *result.SizeChange {
 	return out
 }
 
-// bytesByCause adds up the changes of one group. The hosts omit what policies change, and the services that a Sidecar starts
+// bytesByHost adds up the changes of one group. It omits what policies change, and the services that a Sidecar starts
 // or stops importing, because those services are not the cause.
-func (c *comparer) bytesByCause(group string, direction int64) (byInput, byHost map[string]int64) {
+func (c *comparer) bytesByHost(group string) map[string]int64 {
 	audiences := map[string]bool{}
 	for _, a := range c.out.Audiences {
 		audiences[a.ID] = slices.Contains(a.Groups, group)
@@ -67,60 +65,20 @@ func (c *comparer) bytesByCause(group string, direction int64) (byInput, byHost 
 			changes = append(changes, c.out.Changes[i])
 		}
 	}
-	byInput = map[string]int64{}
-	byHost = map[string]int64{}
+	byHost := map[string]int64{}
 	isSidecarEdit := func(id string) bool { return isSidecar(c.out.Inputs[c.inputs.index[id]]) }
 	isPolicyEdit := func(id string) bool {
 		return !isSidecarEdit(id) && slices.Contains(namespaced, c.out.Inputs[c.inputs.index[id]].Ref().Kind)
 	}
 	isImportEdited := map[string]bool{}
 	for change := range xdslist.Expand(changes) {
-		bytes := direction * (change.LeastBytes + change.MostBytes) / 2
-		for _, id := range change.Inputs {
-			byInput[id] += bytes / int64(len(change.Inputs))
-		}
 		if change.Type == "cds" && slices.ContainsFunc(change.Inputs, isSidecarEdit) {
 			isImportEdited[change.Service] = true
 		}
 		if !slices.ContainsFunc(change.Inputs, isPolicyEdit) {
-			byHost[change.Service] += bytes
+			byHost[change.Service] += (change.LeastBytes + change.MostBytes) / 2
 		}
 	}
 	maps.DeleteFunc(byHost, func(host string, _ int64) bool { return host == "" || isImportEdited[host] })
-	return byInput, byHost
-}
-
-// creditScaling ranks a scaled workload above its headless Service. If that is edited too, the changes name only the Service.
-func (c *comparer) creditScaling(byInput, byHost map[string]int64, direction int64) {
-	scales := func(f result.FieldChange) bool {
-		before, _ := strconv.Atoi(cmp.Or(f.Before, "1"))
-		after, _ := strconv.Atoi(cmp.Or(f.After, "1"))
-		return f.Path == "spec.replicas" && direction*int64(after-before) > 0
-	}
-	for i := range c.out.Inputs {
-		in := &c.out.Inputs[i]
-		if !slices.ContainsFunc(in.Fields, scales) {
-			continue
-		}
-		var bytes int64
-		for _, host := range c.headlessHosts(objectOf(in.Ref())) {
-			bytes += byHost[host]
-		}
-		if bytes > 0 {
-			byInput[in.ID] = max(byInput[in.ID], bytes+1)
-		}
-	}
-}
-
-// largestFirst returns the keys with at least a twentieth of the largest value, if that is positive.
-func largestFirst(bytes map[string]int64) []string {
-	keys := slices.SortedFunc(maps.Keys(bytes), func(a, b string) int {
-		return cmp.Or(cmp.Compare(bytes[b], bytes[a]), cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
-	})
-	for i, key := range keys {
-		if bytes[key] <= 0 || 20*bytes[key] < bytes[keys[0]] {
-			return keys[:i]
-		}
-	}
-	return keys
+	return byHost
 }

@@ -330,7 +330,12 @@ type Change struct {
 	LostDomains   []string `json:"lostDomains,omitempty"`
 	GainedDomains []string `json:"gainedDomains,omitempty"`
 	Inputs        []string `json:"inputs,omitempty"` // IDs of the entries in "inputs" that cause this change
-	Audience      string   `json:"audience"`         // ID of the entry in "audiences" that lists the affected proxies
+	// True if the causes were measured, by predicting the configuration with and without each edit.
+	// Otherwise, they are inferred, which can be wrong if the report has several inputs.
+	Measured bool `json:"measured,omitempty"`
+	// BytesByInput has the measured size change for each input that affects this item, even if another input adds or removes it.
+	BytesByInput map[string]int64 `json:"-"`
+	Audience     string           `json:"audience"` // ID of the entry in "audiences" that lists the affected proxies
 	// The smallest size change of any proxy; mostBytes is the largest.
 	LeastBytes int64 `json:"leastBytes"`
 	MostBytes  int64 `json:"mostBytes"`

@@ -12,6 +12,8 @@ type SizeChange struct {
 	TotalBytes int64 `json:"totalBytes"`
 	// IDs of the entries in "inputs" that cause the workload's change, largest effect first.
 	Inputs []string `json:"inputs,omitempty"`
+	// True if a search among the edits confirmed the first of those inputs. A report whose changes are measured needs no search.
+	Confirmed bool `json:"confirmed,omitempty"`
 	// Ways to limit growth, largest saving first.
 	Remedies []Remedy `json:"remedies,omitempty"`
 	// Services are the Services and ServiceEntries whose configuration grows, largest first.

@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
+	"github.com/mesh-audit/mesh-audit/internal/shared/bytecause"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
 )
 
@@ -25,49 +26,29 @@ type growthTrial struct {
 	group      *result.DiffGroup
 }
 
-// ConfirmGrowthCause corrects the inputs of d.LargeGrowth, which are inferred from the changed xDS resources.
-// It reverts the first input, and searches the other edits if that removes less than half of the growth.
-func ConfirmGrowthCause(ctx context.Context, base, head *snapshot.Snapshot, d *result.Diff) error {
+// searchGrowthCause looks for one edit that causes at least half of d.LargeGrowth. It tries the inferred cause first.
+func searchGrowthCause(ctx context.Context, base, head *snapshot.Snapshot, d *result.Diff) error {
 	growth := d.LargeGrowth
-	suspects := growthSuspects(d)
-	if len(suspects) < 2 {
+	if growth == nil {
 		return nil
 	}
-	isLargest := func(g result.DiffGroup) bool {
-		return g.Growth() == growth.Bytes && slices.Contains(growth.Groups, g.ID)
+	suspects := growthSuspects(d)
+	if len(suspects) == 0 {
+		return nil
 	}
-	trial := growthTrial{placeholder.Counted(base), placeholder.Counted(head), d.Inputs, &d.Groups[slices.IndexFunc(d.Groups, isLargest)]}
+	trial := growthTrial{placeholder.Counted(base), placeholder.Counted(head), d.Inputs, bytecause.Workload(d, growth)}
 	total := growth.Bytes.Delta()
-	cause := suspects[0]
-	saved, err := trial.saving(ctx, cause)
-	if err != nil {
+	cause, saved, err := trial.search(ctx, suspects[:1], total)
+	if err == nil && 2*saved < total && len(suspects) > 1 {
+		cause, saved, err = trial.search(ctx, suspects[1:], total-saved)
+	}
+	if err != nil || 2*saved < total {
 		return err
 	}
-	others := slices.Clone(growth.Inputs)
-	if 2*saved < total {
-		found, savedByFound, err := trial.search(ctx, suspects[1:], total-saved)
-		if err != nil {
-			return err
-		}
-		if saved <= 0 {
-			others = withoutInput(others, cause)
-		}
-		if savedByFound > saved {
-			cause = found
-			saved = savedByFound
-		}
-	}
-	switch {
-	case 100*saved >= soleCausePercent*total:
-		growth.Inputs = []string{cause}
-	case saved > 0:
-		growth.Inputs = append([]string{cause}, withoutInput(others, cause)...)
-	}
+	others := slices.DeleteFunc(growth.Inputs, func(id string) bool { return id == cause || 100*saved >= soleCausePercent*total })
+	growth.Inputs = append([]string{cause}, others...)
+	growth.Confirmed = true
 	return nil
-}
-
-func withoutInput(ids []string, omitted string) []string {
-	return slices.DeleteFunc(ids, func(id string) bool { return id == omitted })
 }
 
 // growthSuspects lists the inferred causes first, and then the other edits that istiod reads.

@@ -37,7 +37,7 @@ var apiVersions = map[string]string{
 	"Service": "v1", "Deployment": "apps/v1", "StatefulSet": "apps/v1", "NetworkPolicy": "networking.k8s.io/v1",
 	"AuthorizationPolicy": "security.istio.io/v1", "PeerAuthentication": "security.istio.io/v1",
 	"RequestAuthentication": "security.istio.io/v1", "EnvoyFilter": "networking.istio.io/v1alpha3",
-	"HTTPRoute": "gateway.networking.k8s.io/v1",
+	"HTTPRoute": "gateway.networking.k8s.io/v1", "Telemetry": "telemetry.istio.io/v1",
 }
 
 // Object returns a YAML document. The name is namespace/name, and the fields of the spec use flow
