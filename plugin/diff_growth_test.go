@@ -72,6 +72,10 @@ func totalBytes(t *testing.T, docs []string) int64 {
 // TestLargeGrowth checks the headline, the comment and the remedies. The saving of a remedy must be that of applying its steps.
 func TestLargeGrowth(t *testing.T) {
 	const exportToClient = "networking.istio.io/exportTo: '.,team-1'"
+	var ownRequests string
+	for i := range 6 {
+		ownRequests += fmt.Sprintf("team-%d,web,web.team-%[1]d.svc.cluster.local\n", i)
+	}
 	routes := func(more string) string {
 		return teamResource("VirtualService", "team-0", "web", "hosts: [web.team-0.svc.cluster.local], http: ["+
 			repeated(80, "{match: [{uri: {prefix: /%d/}}], route: [{destination: {host: web}}]}")+", {route: [{destination: {host: web}}]}]"+more)
@@ -131,7 +135,11 @@ func TestLargeGrowth(t *testing.T) {
 			t.Parallel()
 			mesh, dir := teamMesh(c.url), t.TempDir()
 			base, head := writeMesh(t, slices.Concat(mesh, c.base)), writeMesh(t, slices.Concat(mesh, c.head))
-			status, out, errs := run(t, "diff", "--base", base, "--head", head, "--fail-on", "unsafe-order", "-o", "json", "--report-dir", dir)
+			args := []string{"diff", "--base", base, "--head", head, "--fail-on", "unsafe-order", "-o", "json", "--report-dir", dir}
+			if strings.HasPrefix(name, "scaling") { // only traffic data allows exportTo on an existing Service
+				args = append(args, "--traffic", saveText(t, "traffic.csv", ownRequests))
+			}
+			status, out, errs := run(t, args...)
 			var d result.Diff
 			if err := json.Unmarshal([]byte(out), &d); err != nil || status != plugin.ExitOK || d.LargeGrowth == nil {
 				t.Fatalf("exit code %d, growth %v, %v\n%s", status, d.LargeGrowth, err, errs)

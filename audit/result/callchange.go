@@ -107,6 +107,8 @@ type CallChange struct {
 	KnownClients []KnownClient `json:"knownClients,omitempty"`
 	// If an edited Sidecar is a cause, the egress hosts that the Sidecars of the known clients lack for this request.
 	MissingImports []Fix `json:"missingImports,omitempty"`
+	// ExcludedBySidecar is true if an egress host that starts with "~" excludes the host, so that no import can fix the request.
+	ExcludedBySidecar bool `json:"-"`
 	// For a potential failure, the proxies or files that would have recorded the request, if a client had sent it.
 	Witnesses []string `json:"witnesses,omitempty"`
 	// Set if the traffic data cannot show whether the clients send the request.

@@ -33,4 +33,6 @@ type Remedy struct {
 	PerProxy Growth `json:"perProxy"`
 	// The saving, summed over the proxies with large growth.
 	SavedBytes int64 `json:"savedBytes"`
+	// True if the change would exceed a size limit of --fail-on even with this remedy.
+	ExceedsLimit bool `json:"exceedsLimit,omitempty"`
 }

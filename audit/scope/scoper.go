@@ -52,6 +52,12 @@ func (s *Scoper) Visible(svc *mesh.Service, namespace string) bool {
 	return svc != nil && s.visible.visible(svc, namespace)
 }
 
+// Excludes reports whether an egress host that starts with "~" keeps a service from a listener of a namespace's proxies.
+// No import overrides such an exclusion (SC-7).
+func (s *Scoper) Excludes(listener *EgressListener, svc *mesh.Service, namespace string) bool {
+	return parseEgressHosts(listener.Spec.GetHosts(), namespace, s.view.Behaviours.EgressExclusions).excluded(svc.Host, svc.Namespace)
+}
+
 // VisibleServices are all services that a namespace sees, in istiod's order
 // (VIS-2). The slice must not be changed.
 func (s *Scoper) VisibleServices(namespace string) []*mesh.Service {

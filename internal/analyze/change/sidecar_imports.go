@@ -1,13 +1,13 @@
 package change
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/mesh-audit/mesh-audit/audit/hostname"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
@@ -52,25 +52,16 @@ func (x *sidecarImports) mayFix(c *result.CallChange) bool {
 // missing returns one fix for each egress listener that does not import the host of a request for one of the clients.
 func (x *sidecarImports) missing(c *result.CallChange, clients []string) (fixes []result.Fix) {
 	for _, name := range clients {
-		proxy := x.proxies[name]
-		if proxy == nil {
+		lack, found := x.lackOf(c, name)
+		if !found || lack.isExcluded {
 			continue
 		}
-		if x.scopers[proxy.View] == nil {
-			x.scopers[proxy.View] = scope.NewScoper(proxy.View, scope.NewRecorder())
-		}
-		scoper := x.scopers[proxy.View]
-		s := scoper.For(proxy)
-		listener := s.EgressFor(c.Call.Port, "")
-		svc := serviceToImport(scoper, proxy, c)
-		if s.Sidecar == nil || svc == nil || listener != nil && !importWouldHelp(proxy, listener, svc) {
-			continue
-		}
+		svc, listener := lack.service, lack.listener
 		host := svc.Host
 		if snapshot.HasVariable(host) { // the real name is unknown
 			host = "*"
 		}
-		fix := result.Fix{Object: s.Sidecar.Ref(), YAML: yamltext.Sprintf("- %s", svc.Namespace+"/"+host)}
+		fix := result.Fix{Object: lack.sidecar, YAML: yamltext.Sprintf("- %s", svc.Namespace+"/"+host)}
 		if listener != nil {
 			fix.Field = fmt.Sprintf("spec.egress[%d].hosts", listener.Index)
 		} else { // all listeners are for other ports
@@ -83,18 +74,44 @@ func (x *sidecarImports) missing(c *result.CallChange, clients []string) (fixes 
 	return fixes
 }
 
-// importWouldHelp is false if a listener already has a service, or has an exclusion, which overrides any import.
-func importWouldHelp(proxy *mesh.Proxy, listener *scope.EgressListener, svc *mesh.Service) bool {
-	isImported := slices.ContainsFunc(listener.Services, func(imported *scope.Service) bool { return imported.Host == svc.Host })
-	exclusions := []string{"~", "~*", "~" + svc.Namespace}
-	if svc.Namespace == proxy.Namespace {
-		exclusions = append(exclusions, "~.")
-	}
-	isExcluded := proxy.View.Behaviours.EgressExclusions && slices.ContainsFunc(listener.Spec.GetHosts(), func(entry string) bool {
-		namespace, host, _ := strings.Cut(entry, "/")
-		return slices.Contains(exclusions, namespace) && hostname.Within(svc.Host, host)
+// excludes reports whether the Sidecar of the example client, or that of another client, excludes the host of a request.
+func (x *sidecarImports) excludes(c *result.CallChange, others []string) bool {
+	example := c.From.Namespace + "/" + result.InCluster(cmp.Or(c.From.Workload, c.From.Name), c.From.Cluster)
+	return slices.ContainsFunc(append([]string{example}, others...), func(client string) bool {
+		lack, _ := x.lackOf(c, client)
+		return lack.isExcluded
 	})
-	return listener.Spec != nil && !isImported && !isExcluded
+}
+
+// lackingImport is a service that the Sidecar of a client does not import.
+type lackingImport struct {
+	sidecar    result.Ref
+	listener   *scope.EgressListener // nil if all listeners are for other ports
+	service    *mesh.Service
+	isExcluded bool
+}
+
+func (x *sidecarImports) lackOf(c *result.CallChange, client string) (lack lackingImport, found bool) {
+	proxy := x.proxies[client]
+	if proxy == nil {
+		return lack, false
+	}
+	if x.scopers[proxy.View] == nil {
+		x.scopers[proxy.View] = scope.NewScoper(proxy.View, scope.NewRecorder())
+	}
+	scoper := x.scopers[proxy.View]
+	s := scoper.For(proxy)
+	svc := serviceToImport(scoper, proxy, c)
+	if s.Sidecar == nil || svc == nil {
+		return lack, false
+	}
+	lack = lackingImport{sidecar: s.Sidecar.Ref(), listener: s.EgressFor(c.Call.Port, ""), service: svc}
+	if lack.listener == nil {
+		return lack, true
+	}
+	lack.isExcluded = scoper.Excludes(lack.listener, svc, proxy.Namespace)
+	isImported := slices.ContainsFunc(lack.listener.Services, func(imported *scope.Service) bool { return imported.Host == svc.Host })
+	return lack, lack.listener.Spec != nil && !isImported
 }
 
 // serviceToImport returns the service that a proxy needs for a request, or nil. Like istiod, it prefers the proxy's namespace.

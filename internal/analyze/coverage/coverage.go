@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/audit/scope"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
@@ -21,6 +23,8 @@ type Comparison struct {
 
 	gaps  effect.Gaps
 	edits []result.Input // see effect.Edits
+
+	scopers map[*mesh.View]*scope.Scoper // built on first use
 }
 
 // rules find the edits whose effect no trace can show. A rule cannot approve an edit: only a row of package effect does.

@@ -145,6 +145,13 @@ func CanFail(conditions []Condition) bool {
 	return slices.ContainsFunc(conditions, func(c Condition) bool { return c.text != "never" })
 }
 
+// ExceedsSize reports whether a limit on the size of proxy configuration matches.
+func ExceedsSize(d *result.Diff, conditions []Condition) bool {
+	return slices.ContainsFunc(conditions, func(c Condition) bool {
+		return (c.subject == proxySize || c.subject == totalConfig) && c.match(withoutAssumed(d)) != ""
+	})
+}
+
 // NeedsVerifiedOrder reports whether a condition requires tracing every step of the rollout.
 func NeedsVerifiedOrder(conditions []Condition) bool {
 	return slices.ContainsFunc(conditions, func(c Condition) bool { return c.text == "unsafe-order" })
