@@ -17,6 +17,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
 )
 
 // maxListDepth bounds lists of lists.
@@ -41,6 +42,7 @@ type parsed struct {
 	gaps            []result.Gap
 	passed          []Passed
 	unknownFields   []unknownField
+	ignoredFields   []render.IgnoredField
 
 	template *replicaTemplate // see replicas
 }
@@ -354,7 +356,12 @@ func (out *parsed) add(it *item, h head, k kind, ref result.Ref) {
 	}
 	for i := range warnings { // one may be why the API server refuses the rest
 		out.warn(ref, &warnings[i])
-		out.noteUnknownField(it, ref, warnings[i].unknownField, k.spec != nil)
+		if path := warnings[i].unknownField; path != "" {
+			field := render.IgnoredField{Object: ref, Path: path}
+			field.Object.Source = out.source(cmp.Or(warnings[i].line, ref.Source.Line))
+			field.Digest = out.noteUnknownField(it, ref, path, k.spec != nil)
+			out.ignoredFields = append(out.ignoredFields, field)
+		}
 	}
 	if p != nil {
 		out.fail(ref, it.line, p)

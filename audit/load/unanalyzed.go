@@ -192,6 +192,7 @@ func (p *parser) summarize(summary *render.Summary) {
 	summary.Unanalyzed = append(summary.Unanalyzed, p.usedProviderResources()...)
 	for _, t := range p.parsed {
 		summary.Unanalyzed = append(summary.Unanalyzed, t.unanalyzed...)
+		summary.IgnoredFields = append(summary.IgnoredFields, t.ignoredFields...)
 		for _, field := range t.unknownFields {
 			if field.isIstio {
 				summary.NewerFields = append(summary.NewerFields, field.Unanalyzed)

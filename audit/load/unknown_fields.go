@@ -21,8 +21,8 @@ type unknownField struct {
 var podSpecField = regexp.MustCompile(`^spec\.(?:jobTemplate\.spec\.)?template\.spec\.(\w+)$`)
 
 // noteUnknownField considers the specs of Istio resources, pods and Services. A name from another part of the Kubernetes API
-// is misplaced, not new.
-func (out *parsed) noteUnknownField(it *item, ref result.Ref, path string, isIstio bool) {
+// is misplaced, not new. It returns the digest of the unanalyzed part, or "" if there is none.
+func (out *parsed) noteUnknownField(it *item, ref result.Ref, path string, isIstio bool) (digest string) {
 	name, inSpec := strings.CutPrefix(path, "spec.")
 	if match := podSpecField.FindStringSubmatch(path); match != nil {
 		name = match[1]
@@ -30,7 +30,7 @@ func (out *parsed) noteUnknownField(it *item, ref result.Ref, path string, isIst
 		inSpec = inSpec && ref.Kind == "Service" && !strings.Contains(name, ".")
 	}
 	if !inSpec || !isIstio && render.IsAPIField(name) {
-		return
+		return ""
 	}
 	var value any
 	text, _ := new(*it).json(nil) // the resource was just decoded
@@ -51,4 +51,5 @@ func (out *parsed) noteUnknownField(it *item, ref result.Ref, path string, isIst
 		part.Namespace = ref.Namespace
 	}
 	out.unknownFields = append(out.unknownFields, unknownField{part, isIstio})
+	return part.Digest
 }

@@ -33,6 +33,8 @@ type Summary struct {
 	Patched     []Edit   // of kustomizations and patches, in no particular order
 	Definitions map[source.ID][]Definition
 	References  []string // the submodules, symbolic links and Git LFS pointers that were found in directories
+	// IgnoredFields are all unknown fields, including the misplaced ones.
+	IgnoredFields []IgnoredField
 	// UndeployedTemplates is true for each Diagnostic.Document that only undeployed templates contain.
 	UndeployedTemplates map[string]bool
 
