@@ -206,7 +206,7 @@ func (inv *inventory) add(id source.ID, d definition) {
 				inv.ofDestinations = &Conflict{Object: object, Sources: []string{other.step.destinationName(), s.destinationName()}}
 			}
 		case a != b && !a.named && !b.named && !slices.Contains(a.rivals, b) && d.conflictsWith(other) &&
-			!inv.waitsFor(a, b) && !inv.waitsFor(b, a):
+			!inv.areListedTogether(a, b) && !inv.waitsFor(a, b) && !inv.waitsFor(b, a):
 			a.rivals, b.rivals = append(a.rivals, b), append(b.rivals, a)
 			inv.disputed[[2]*part{a, b}] = object
 			inv.disputed[[2]*part{b, a}] = object
@@ -219,6 +219,13 @@ func (inv *inventory) add(id source.ID, d definition) {
 		}
 	}
 	inv.versions[id] = append(inv.versions[id], d)
+}
+
+// areListedTogether reports whether the settings select two kustomizations with the same name, as apps/*/overlays/prod does.
+// A pattern that matches different names, such as overlays/*, can still mix environments by mistake.
+func (inv *inventory) areListedTogether(a, b *part) bool {
+	isListed := func(p *part) bool { return p.kind == kustomizationEntry && p.path == p.top }
+	return inv.PathsFromSettings && isListed(a) && isListed(b) && a.path.Base() == b.path.Base()
 }
 
 // bootstraps reports that a helmfile installs what a Flux or Argo CD resource then takes over, in the same cluster.

@@ -119,6 +119,7 @@ var manifestKeys = []string{"on", "remote", NamespaceKey}
 // applyInput sets the input options that are not on the command line.
 func (r *Request) applyInput(file File, environment string) error {
 	sides := &r.Sides
+	sides.Rendering.PathsFromSettings = !r.namesPaths()
 	flags, err := r.apply(file, PathKeys, r.Typed)
 	if err != nil {
 		return err
