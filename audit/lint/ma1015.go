@@ -79,8 +79,10 @@ func (p *Pass) withoutPods(view *mesh.View, svc *mesh.Service, found selecting) 
 		Message: kind + " selects no pods",
 		Cause:   fmt.Sprintf("No pod in namespace %s has the labels %s.", svc.Namespace, labels.FormatLabels(svc.Selector)),
 	}
+	var missing *missingResource // a typo shows that the workload is not elsewhere, but an equal name does not
 	if found.meant == nil {
 		found.meant = p.namesake(svc)
+		missing = missingWorkload(svc.Namespace, svc.Selector)
 	}
 	if found.meant != nil {
 		f.Cause += didYouMean(labels.FormatLabels(found.meant))
@@ -88,7 +90,7 @@ func (p *Pass) withoutPods(view *mesh.View, svc *mesh.Service, found selecting) 
 		if object != svc.Ref {
 			f.Fix = []result.Fix{{Object: f.Object, Field: "spec.selector", YAML: "matchLabels: " + snapshot.Flow(found.meant)}}
 		}
-		p.Report(f, p.calling(cluster)...)
+		p.Report(f, p.calling(cluster)...).missing = missing
 		return
 	}
 	by, touched := p.routedBy(cluster)
