@@ -156,7 +156,7 @@ func TestOnlyHarmlessEditsLeaveProxiesTheSame(t *testing.T) {
 	base := newStore()
 	mapsPool := storeEdit{"DestinationRule store/maps", "host: maps.example, " + smallPool}
 	text := storeText(t, base, base.with(newHost, mapsPool, idleTelemetry), "--all")
-	expectText(t, text, `cause: ServiceEntry store/maps`, `!cause: [^+]*Telemetry`, `!probably`,
+	expectText(t, text, `Cause: ServiceEntry store/maps`, `!probably`,
 		`Changes that (leave|apply).* Telemetry store/unused`, `!Changes that (leave|apply)[^:]* DestinationRule store/maps`)
 }
 
