@@ -105,7 +105,9 @@ func TestWhatAnotherReleaseReadsFromIstiodIsNoEdit(t *testing.T) {
 	})
 	m.expect(passes, "No difference", "diff", saved, manifests, sizeCheck)
 	m.expect(passes, "No difference", "diff", manifests, saved, sizeCheck)
-	edited := func(old, replacement string) string { return m.file(strings.Replace(readText(t, manifests), old, replacement, 1)) }
+	edited := func(old, replacement string) string {
+		return m.file(strings.Replace(readText(t, manifests), old, replacement, 1))
+	}
 	m.expect(passes, "Deployment istio-system/istiod", "diff", saved, edited("replicas: 2", "replicas: 3"), sizeCheck, "--all")
 	m.expect(noVerdict, saveAgain, "diff", saved, edited("PILOT_VENDOR_FEATURE", "PILOT_OTHER_FEATURE"), sizeCheck)
 	m.expect(breaks, "PILOT_ENABLE_MYSQL_FILTER", "diff", saved, manifests, "--set-env", "PILOT_ENABLE_MYSQL_FILTER=true",
