@@ -49,6 +49,6 @@ func (b *Builder) internComposites(p *Projection) {
 	}
 }
 
-// ReuseInbound makes the builder share its inbound listeners with another one with the same options, whose
+// ReuseInbound makes the builder share its listeners with another one with the same options, whose
 // mesh differs at most in its routes, DestinationRules, Sidecars and PeerAuthentications.
 func (b *Builder) ReuseInbound(other *Builder) { b.listeners.ReuseInbound(other.listeners) }

@@ -17,10 +17,12 @@ import (
 // the proxies that have equal ones.
 
 // OutboundKey tells apart the proxies of a scope whose outbound filters differ by
-// policies.
+// policies, or by the tracing settings that their versions support.
 func (b *Builder) OutboundKey(s *scope.Scope, p *mesh.Proxy) string {
 	var k strings.Builder
-	for _, t := range b.telemetries(p, nil) {
+	applied := b.telemetries(p, nil)
+	k.WriteString(tracingVersionKey(b.tracingSpec(applied, Outbound), p.Version))
+	for _, t := range applied {
 		value, _ := proto.MarshalOptions{Deterministic: true}.Marshal(t)
 		k.WriteString(strconv.Quote(string(value)))
 	}
@@ -33,6 +35,20 @@ func (b *Builder) OutboundKey(s *scope.Scope, p *mesh.Proxy) string {
 		}
 	}
 	return k.String()
+}
+
+// tracingVersionKey has the version tests of Builder.tracing that a spec reaches. It avoids Proxy.VersionAtLeast,
+// which records that the configuration depends on the version.
+func tracingVersionKey(spec *tracingSpec, version mesh.Version) string {
+	if spec == nil {
+		return ""
+	}
+	isZipkin := spec.provider.GetZipkin() != nil
+	return fmt.Sprint(
+		isZipkin && version.AtLeast(1, 28, 0),
+		(isZipkin || len(spec.tags) > 0) && version.AtLeast(1, 29, 0),
+		spec.noPropagation && version.AtLeast(1, 30, 0),
+	)
 }
 
 // InboundKey tells apart the proxies whose inbound filters differ by policies.

@@ -18,6 +18,7 @@ type Builder struct {
 	filters       *filter.Builder
 	routes        *route.Builder
 	listeners     listenerMemo
+	outbound      *outboundCache
 	inboundShapes *inboundShapes
 	patchKeys     map[*patch.Set]string // see patchKey
 
@@ -30,8 +31,9 @@ type Builder struct {
 // New makes a Builder for a run.
 func New(r *run.Run, patcher *patch.Patcher, filters *filter.Builder, routes *route.Builder) *Builder {
 	return &Builder{
-		Run: r, patcher: patcher, filters: filters, routes: routes,
+		Run: r, patcher: patcher, filters: filters, routes: routes, outbound: newOutboundCache(),
 		inboundShapes: &inboundShapes{}, patchKeys: map[*patch.Set]string{}, commonPorts: map[commonPortsKey]*commonPorts{},
+		listeners:     listenerMemo{built: map[contentKey]*builtListener{}, serviceChains: map[serviceChainKey][]*chain{}},
 		structObjects: map[[2]string]result.EnvoyObjects{},
 		aliasDomains:  sync.OnceValue(func() map[string]bool { return findAliasDomains(r.View) }),
 	}

@@ -28,7 +28,7 @@ type chain struct {
 	from *snapshot.Meta
 	// http is set for a connection manager, filters for what is routed as bytes.
 	http    *httpChain
-	filters func() []*listenerv3.Filter
+	filters func(*outboundBuilder) []*listenerv3.Filter
 	// key tells the filters apart from those of other chains that are matched
 	// alike; empty: they depend on the scope.
 	key string
@@ -36,6 +36,10 @@ type chain struct {
 	dynamicSNI bool
 	service    *mesh.Service // to which it leads; nil: a VirtualService decides
 	origin     envoy.Origin
+
+	// These are set on first use, when the chain is complete.
+	cachedMatchKey string
+	cachedDigest   uint64
 }
 
 // httpChain is what differs between the connection managers of outbound listeners.
@@ -87,6 +91,9 @@ func (c *chain) match() *listenerv3.FilterChainMatch {
 // matchKey tells what connections the chain matches: Envoy could not tell two
 // chains of one key apart (LDS-9; Istio listener.go conflictsWith).
 func (c *chain) matchKey() string {
+	if c.cachedMatchKey != "" {
+		return c.cachedMatchKey
+	}
 	key := strconv.AppendQuote(nil, c.transport)
 	for _, list := range [][]string{c.alpn, distinctNames(c.sni), distinctNets(c.cidrs)} {
 		key = append(key, ';')
@@ -94,7 +101,8 @@ func (c *chain) matchKey() string {
 			key = strconv.AppendQuote(key, s)
 		}
 	}
-	return string(key)
+	c.cachedMatchKey = string(key)
+	return c.cachedMatchKey
 }
 
 func distinctNames(names []string) []string {

@@ -31,8 +31,12 @@ func (s *inboundShapes) get(key inboundKey, build func() *inboundShape) *inbound
 	return shape
 }
 
-// ReuseInbound makes the builder share its inbound listeners with another builder for the same policies, EnvoyFilters and settings.
-func (b *Builder) ReuseInbound(other *Builder) { b.inboundShapes = other.inboundShapes }
+// ReuseInbound makes the builder share its inbound and outbound listeners with another builder for the same policies,
+// EnvoyFilters and settings. Call it before building any listener.
+func (b *Builder) ReuseInbound(other *Builder) {
+	b.inboundShapes = other.inboundShapes
+	b.outbound = other.outbound
+}
 
 // patchKey is equal for the same patches of listeners, even in another builder.
 func (b *Builder) patchKey(patches *patch.Set) string {

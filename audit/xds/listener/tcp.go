@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/xds/cluster"
 	"github.com/mesh-audit/mesh-audit/audit/xds/filter"
+	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
 )
 
 // tcpChains are what a service port that is not HTTP becomes: what
@@ -24,10 +25,41 @@ func (o *outboundBuilder) tcpChains(a addition) []*chain {
 			applying = append(applying, vs)
 		}
 	}
+	build := o.plainChains
 	if a.port.Protocol.IsTLS() {
-		return o.tlsChains(a, applying)
+		build = o.tlsChains
 	}
-	return o.plainChains(a, applying)
+	dependsOnScope := len(applying)+len(a.cidrs)+len(a.service.Aliases) > 0
+	if dependsOnScope || edits.NoShortcuts {
+		return build(a, applying)
+	}
+	key := serviceChainKey{
+		service: a.service.Service, port: a.port, clusterPort: a.clusterPort(), rule: filter.OutboundRule(o.s, a.service.Service, o.p),
+		bySNI: a.port.Protocol.IsTLS() && o.namedBySNI(a, nil),
+	}
+	chains := o.listeners.serviceChains[key]
+	if chains == nil {
+		chains = slices.Clip(build(a, nil))
+		o.listeners.serviceChains[key] = chains
+	}
+	return chains
+}
+
+// serviceChainKey holds all that decides the chain of a service port without routes. All scopes and endpoints share that chain.
+type serviceChainKey struct {
+	service     *mesh.Service
+	port        mesh.Port
+	clusterPort int
+	rule        *networking.DestinationRule
+	bySNI       bool
+}
+
+// clusterPort is the service's only port in the scope, or else the listener's.
+func (a *addition) clusterPort() int {
+	if len(a.service.Ports) == 1 {
+		return a.service.Ports[0].Number
+	}
+	return a.port.Number
 }
 
 // l4match is what istiod tests of a tcp or tls match for a sidecar.
@@ -156,10 +188,12 @@ func (o *outboundBuilder) tcpMatch(matches []*networking.L4MatchAttributes, port
 
 // routeChain leads to the destinations of a VirtualService's route.
 func (o *outboundBuilder) routeChain(a addition, vs *mesh.VirtualService, routes []*networking.RouteDestination, cidrs []string) *chain {
+	origin := envoy.Origin{By: vs.Ref(), Service: a.service.Host}
 	return &chain{
 		cidrs:  cidrs,
-		origin: envoy.Origin{By: vs.Ref(), Service: a.service.Host},
-		filters: func() []*listenerv3.Filter {
+		origin: origin,
+		key:    o.routeKey(routeSource{origin, vs.Meta.Key(), a.port.Protocol}, routes, a.port.Number),
+		filters: func(o *outboundBuilder) []*listenerv3.Filter {
 			return o.filters.ForTCPRoutes(o.s, o.p, filter.TCPRoutes{Class: filter.Outbound, Routes: routes, From: vs.Meta, Port: a.port})
 		},
 	}
@@ -168,10 +202,7 @@ func (o *outboundBuilder) routeChain(a addition, vs *mesh.VirtualService, routes
 // serviceChain leads to the service itself, by its only port if it has just one.
 func (o *outboundBuilder) serviceChain(a addition, cidrs []string) *chain {
 	svc := a.service
-	port := a.port.Number
-	if len(svc.Ports) == 1 {
-		port = svc.Ports[0].Number
-	}
+	port := a.clusterPort()
 	target := filter.TCPTarget{
 		Class:   filter.Outbound,
 		Cluster: envoy.OutboundCluster(port, "", svc.Host),
@@ -189,10 +220,10 @@ func (o *outboundBuilder) serviceChain(a addition, cidrs []string) *chain {
 		dynamicSNI: target.Service != nil,
 		service:    svc.Service,
 		origin:     envoy.Origin{Service: svc.Host},
-		filters:    func() []*listenerv3.Filter { return o.filters.ToCluster(o.p, target) },
+		filters:    func(o *outboundBuilder) []*listenerv3.Filter { return o.filters.ToCluster(o.p, target) },
 	}
 	if target.Service == nil {
-		c.key = string(a.port.Protocol) + " " + target.Cluster + " " + target.StatPrefix + " " + o.listeners.ruleID(target.Rule)
+		c.key = string(a.port.Protocol) + " " + target.Cluster + " " + target.StatPrefix + " " + o.ruleID(target.Rule)
 	}
 	return c
 }

@@ -8,7 +8,7 @@ const (
 	Clusters        Kept = 1 << iota // of each scope that keeps its services
 	Routes                           // of sidecars, except for the hosts of an edited route
 	Inbound                          // the inbound configuration
-	InboundCache                     // the inbound listener for each cache key
+	InboundCache                     // the inbound or outbound listener for each cache key
 	OtherNamespaces                  // their proxies' configuration, unless the edit is in the root namespace
 	OwnNamespace                     // its proxies' configuration
 	Topology                         // all that a request meets, other than Envoy's configuration and the server's mTLS mode
