@@ -214,9 +214,11 @@ func (g *grouper) candidates(d *Destination) (candidates []*candidate, err error
 		return nil, err
 	}
 	merged := map[key]*candidate{}
-	for _, clients := range parts {
+	shared := g.newSharedFingerprints(d)
+	for _, part := range parts {
+		clients := part.clients
 		client := g.Clients[clients.First()]
-		f, err := g.fingerprint(client, d)
+		f, err := shared.of(client, part.key)
 		if err != nil {
 			return nil, err
 		}

@@ -12,7 +12,7 @@ import (
 
 // portFallbacks describes how each class treats unknown hosts on one port.
 type portFallbacks struct {
-	groups []Set       // the clients that treat them in the same way
+	groups []part      // the clients that treat them in the same way
 	keys   [][2]uint64 // by class; equal, in one mesh, for the same treatment
 
 	// The blocks, by class.profile and class.indexed in the mesh of grouper.coarseSide
@@ -50,17 +50,23 @@ type partKey struct {
 	local     bool      // they also send requests to the Service's short name
 }
 
+// part is a set of clients with equal fingerprints for a destination.
+type part struct {
+	clients Set
+	key     partKey // zero if the treatments are unknown
+}
+
 // partition divides the workloads into new sets whose members are known to have equal fingerprints.
-func (g *grouper) partition(d *Destination) (parts []Set, err error) {
+func (g *grouper) partition(d *Destination) (parts []part, err error) {
 	switch {
 	case g.options.Exhaustive:
 		for id := range g.workloads.All {
-			parts = append(parts, SetOf(id))
+			parts = append(parts, part{clients: SetOf(id)})
 		}
 		return parts, nil
 	case usesSearchPath(d.Request.Host), g.resolvesByScope(d.Request.Host):
 		for _, c := range g.classes {
-			parts = append(parts, SetOf(c.clients...))
+			parts = append(parts, part{clients: SetOf(c.clients...)})
 		}
 		return parts, nil
 	}
@@ -71,12 +77,12 @@ func (g *grouper) partition(d *Destination) (parts []Set, err error) {
 	parts = g.specificParts(d, fallbacks)
 	var covered Set
 	for _, part := range parts {
-		covered.AddAll(part)
+		covered.AddAll(part.clients)
 	}
-	for _, clients := range fallbacks.groups {
-		if !clients.SubsetOf(covered) {
-			rest := slices.Clone(clients)
-			rest.removeAll(covered)
+	for _, rest := range fallbacks.groups {
+		if !rest.clients.SubsetOf(covered) {
+			rest.clients = slices.Clone(rest.clients)
+			rest.clients.removeAll(covered)
 			parts = append(parts, rest)
 		}
 	}
@@ -84,7 +90,7 @@ func (g *grouper) partition(d *Destination) (parts []Set, err error) {
 }
 
 // specificParts divides the workloads that know a destination or are in its namespace. The parts are sorted by their first client.
-func (g *grouper) specificParts(d *Destination, fallbacks *portFallbacks) (parts []Set) {
+func (g *grouper) specificParts(d *Destination, fallbacks *portFallbacks) (parts []part) {
 	hosts := []string{d.Request.Host, d.Request.Header.Get("Host")}
 	owners := g.index.hosts.ownersOf(hosts...)
 	addresses := g.addressesOf(d)
@@ -92,14 +98,13 @@ func (g *grouper) specificParts(d *Destination, fallbacks *portFallbacks) (parts
 	for _, address := range addresses {
 		g.index.addClassesForAddress(&knowing, address)
 	}
-	varying := g.variations.classesFor(hosts, addresses, d.Request.Port)
-	overriding := unionOf(g.index.overrides.ownersOf(hosts...))
+	special := g.specialClassesFor(hosts, addresses, d.Request.Port)
 	treatment := func(id, side int) uint64 {
-		switch c := g.classes[id]; {
-		case overriding.Has(c.profile[side]):
-			return mix(0, c.profile[side])
-		case varying.Has(c.indexed[side]):
-			return mix(1, c.indexed[side])
+		c := g.classes[id]
+		key, isSpecial := special.treatment(c, side)
+		switch {
+		case isSpecial:
+			return key
 		case knowing.Has(c.reference[side]):
 			return g.index.treatmentKey(c.reference[side], owners)
 		}
@@ -128,8 +133,8 @@ func (g *grouper) specificParts(d *Destination, fallbacks *portFallbacks) (parts
 		key.treatment[coarse] = g.index.treatmentKey(g.classes[b.class].reference[coarse], owners)
 		b.clients.addTo(setAt(byKey, key))
 	}
-	separate := blocksOf(varying, fallbacks.byIndexed, g.sameIndexed)
-	separate = append(separate, blocksOf(overriding, fallbacks.byProfile, g.sameProfile)...)
+	separate := blocksOf(special.varying, fallbacks.byIndexed, g.sameIndexed)
+	separate = append(separate, blocksOf(special.overriding, fallbacks.byProfile, g.sameProfile)...)
 	separate = append(separate, fallbacks.byNamespace[d.Namespace]...)
 	var moved Set
 	for _, b := range separate {
@@ -148,16 +153,33 @@ func (g *grouper) specificParts(d *Destination, fallbacks *portFallbacks) (parts
 		key.treatment[1-coarse] = treatment(id, 1-coarse)
 		c.addClientsTo(setAt(byKey, key))
 	}
-	byFirst := make(map[int]Set, len(byKey))
-	for _, part := range byKey {
-		if first := part.First(); first >= 0 {
-			byFirst[first] = *part
+	byFirst := make(map[int]part, len(byKey))
+	for key, clients := range byKey {
+		if first := clients.First(); first >= 0 {
+			byFirst[first] = part{*clients, key}
 		}
 	}
 	for _, first := range slices.Sorted(maps.Keys(byFirst)) {
 		parts = append(parts, byFirst[first])
 	}
 	return parts
+}
+
+// specialClasses are the sided classes that can treat a destination unlike their class.reference.
+type specialClasses struct{ overriding, varying Set }
+
+func (g *grouper) specialClassesFor(hosts []string, addresses []netip.Addr, port int) specialClasses {
+	return specialClasses{unionOf(g.index.overrides.ownersOf(hosts...)), g.variations.classesFor(hosts, addresses, port)}
+}
+
+func (s specialClasses) treatment(c *class, side int) (key uint64, isSpecial bool) {
+	switch {
+	case s.overriding.Has(c.profile[side]):
+		return mix(0, c.profile[side]), true
+	case s.varying.Has(c.indexed[side]):
+		return mix(1, c.indexed[side]), true
+	}
+	return mix(2, c.reference[side]), false
 }
 
 // usesSearchPath reports whether a name can resolve differently in each namespace.
@@ -198,8 +220,14 @@ func (g *grouper) fallbacksFor(d *Destination) (*portFallbacks, error) {
 	}
 	unknown := newDestination(port.scheme, "*", port.port, nil)
 	positions := map[[2]uint64]int{}
+	special := g.specialClassesFor([]string{unknown.Request.Host}, g.addressesOf(unknown), port.port)
+	shared := g.newSharedFingerprints(unknown)
 	for id, c := range g.classes {
-		f, err := g.fingerprint(g.Clients[c.first], unknown)
+		var key partKey
+		for side := range key.treatment {
+			key.treatment[side], _ = special.treatment(c, side)
+		}
+		f, err := shared.of(g.Clients[c.first], key)
 		if err != nil {
 			return nil, err
 		}
@@ -212,9 +240,9 @@ func (g *grouper) fallbacksFor(d *Destination) (*portFallbacks, error) {
 		fallbacks.keys = append(fallbacks.keys, k)
 		if _, known := positions[k]; !known {
 			positions[k] = len(fallbacks.groups)
-			fallbacks.groups = append(fallbacks.groups, nil)
+			fallbacks.groups = append(fallbacks.groups, part{key: partKey{treatment: k}})
 		}
-		c.addClientsTo(&fallbacks.groups[positions[k]])
+		c.addClientsTo(&fallbacks.groups[positions[k]].clients)
 	}
 	g.indexBlocks(fallbacks)
 	g.fallbacks[port] = fallbacks

@@ -72,12 +72,18 @@ func checkPartition(t *testing.T, g *grouper, d *Destination) {
 		t.Fatal(err)
 	}
 	var covered Set
-	for _, part := range parts {
+	shared := g.newSharedFingerprints(d)
+	for _, keyed := range parts {
+		part := keyed.clients
 		if part.Empty() || part.Overlaps(covered) {
 			t.Fatalf("%s: a part is empty or overlaps another", d.Name())
 		}
 		covered.AddAll(part)
 		want := digests(part.First())
+		got, err := shared.of(g.Clients[part.First()], keyed.key)
+		if err != nil || got.digests() != want {
+			t.Errorf("%s: %s shares a fingerprint that is not its own (error: %v)", d.Name(), g.NameOf(part.First()), err)
+		}
 		for id := range part.All {
 			if digests(id) != want {
 				t.Errorf("%s: %s and %s are in one part, but their fingerprints differ", d.Name(), g.NameOf(id), g.NameOf(part.First()))
