@@ -50,6 +50,12 @@ var mainSections = map[string][]section{
 // alwaysDescribed are the flags of sections that the short help describes too, because most repositories need them.
 var alwaysDescribed = []string{"environment", "allow-network"}
 
+// describedInShortHelp adds --set-env for the commands with which users try a feature flag.
+func describedInShortHelp(cmd *cobra.Command, flag string) bool {
+	triesFeatureFlags := cmd.Name() == "scope" || cmd.Name() == "diff"
+	return slices.Contains(alwaysDescribed, flag) || triesFeatureFlags && flag == "set-env"
+}
+
 // sectionOf returns the section of a flag, or the zero value for a flag that the help always shows.
 func sectionOf(flag string) section {
 	for _, s := range sections {
@@ -99,7 +105,7 @@ func (g *global) help(cmd *cobra.Command, _ []string) {
 	}
 	flags := printMainSections(p, cmd)
 	printFlags(p, "Flags", flags, func(name string) bool {
-		return name != "help" && sectionOf(name).title == "" || !g.verbose && slices.Contains(alwaysDescribed, name)
+		return name != "help" && sectionOf(name).title == "" || !g.verbose && describedInShortHelp(cmd, name)
 	})
 	// The short help names every flag, because the GitHub Action searches it for the features of a version.
 	var others []string
@@ -109,7 +115,7 @@ func (g *global) help(cmd *cobra.Command, _ []string) {
 			continue
 		}
 		for _, name := range s.flags {
-			if flags.Lookup(name) != nil && !slices.Contains(alwaysDescribed, name) {
+			if flags.Lookup(name) != nil && !describedInShortHelp(cmd, name) {
 				others = append(others, "--"+name)
 			}
 		}
