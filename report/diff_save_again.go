@@ -10,15 +10,18 @@ import (
 // withSaveAgain adds the remedy for a file from another release. Without an edit, that is the only remedy.
 func (v *diffView) withSaveAgain(step nextStep) nextStep {
 	i := slices.IndexFunc(v.Gaps, func(g result.Gap) bool { return g.Code == effect.SaveAgainCode })
+	comparesSavedReport := v.NotJudged != ""
 	switch {
-	case i < 0:
-	case len(v.Inputs) == 0:
+	case i >= 0 && len(v.Inputs) == 0:
 		return nextStep{
 			why:  "No resource was edited, so the difference probably comes from another version of mesh-audit, or from other flags.",
 			text: v.Gaps[i].Message.NextStep,
 		}
-	case v.Result != result.GatePassed:
+	case v.Result == result.GatePassed:
+	case i >= 0:
 		step.text = joinSentences(step.text, v.Gaps[i].Message.NextStep)
+	case comparesSavedReport:
+		step.text = joinSentences(step.text, effect.SaveAgainStep("the report"))
 	}
 	return step
 }
