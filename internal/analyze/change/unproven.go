@@ -135,6 +135,8 @@ func (c *classifier) movesFromAssumedGateway(v *verdict) dataplane.Doubt {
 			return dataplane.Doubt{}
 		}
 	}
+	// A Gateway that is assumed only for the change's own routes cannot make up for a lost route.
+	maps.DeleteFunc(after, func(name string, isAssumed bool) bool { return isAssumed && !hasRoutesAt(c.Networks[reach.Base].Mesh, name) })
 	if len(before) == 0 || len(after) == 0 {
 		return dataplane.Doubt{}
 	}
@@ -142,6 +144,12 @@ func (c *classifier) movesFromAssumedGateway(v *verdict) dataplane.Doubt {
 		Text:     "but only if the previous Gateway exists: another Gateway now serves the host",
 		NextStep: "Add the previous Gateway " + effect.ToInput + ", or use --on with a cluster snapshot",
 	}
+}
+
+// hasRoutesAt reports whether any route names a Gateway, which is given as NAMESPACE/NAME.
+func hasRoutesAt(m *mesh.Mesh, gateway string) bool {
+	namesGateway := func(vs *mesh.VirtualService) bool { return slices.Contains(vs.Spec.GetGateways(), gateway) }
+	return slices.ContainsFunc(m.Views, func(view *mesh.View) bool { return slices.ContainsFunc(view.VirtualServices, namesGateway) })
 }
 
 // routesOf returns the VirtualServices that cover a host.
