@@ -1,6 +1,8 @@
 package audit
 
 import (
+	"slices"
+
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
@@ -22,4 +24,15 @@ func undiscoveredPods(m *mesh.Mesh, view *mesh.View) (n int) {
 		}
 	}
 	return n
+}
+
+// undiscoveredNamespaces returns the sorted names of the namespaces that an istiod ignores.
+func undiscoveredNamespaces(view *mesh.View) (names []string) {
+	for name := range view.Namespaces {
+		if !view.Selected(name) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }

@@ -52,7 +52,7 @@ func describeMesh(info *result.MeshInfo, m *mesh.Mesh) {
 			Version: view.Version.String(), VersionAssumed: view.VersionAssumed,
 			RootNamespace: view.RootNamespace, OutboundPolicy: view.Config.GetOutboundTrafficPolicy().GetMode().String(),
 			Flags: view.Flags.Set, Proxies: len(proxies), MeshConfig: meshConfigDigests(view.Config),
-			UndiscoveredPods: undiscoveredPods(m, view),
+			UndiscoveredPods: undiscoveredPods(m, view), UndiscoveredNamespaces: undiscoveredNamespaces(view),
 		})
 		if view.Istiod != nil {
 			info.ControlPlanes[len(info.ControlPlanes)-1].Ref = view.Istiod.Ref()

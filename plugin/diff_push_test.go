@@ -18,14 +18,14 @@ import (
 
 const pushDir = "../testdata/pushes"
 
-// recordedPushVersion selects the Istio version that pushDir records.
+// recordedPushVersion selects the oldest Istio version that pushDir records.
 const recordedPushVersion = "--istio-version=1.31.0"
 
 // pushRecording is what Istio's own server sent to connected proxies because of
 // a change (conformance/record-pushes.sh).
 type pushRecording struct {
-	Module  string
-	Proxies []struct {
+	IstioVersion string
+	Proxies      []struct {
 		Namespace, Name string
 		Sent            map[string]struct{ Bytes int64 }
 	}
@@ -34,15 +34,11 @@ type pushRecording struct {
 // TestDiffPushes: which proxies are sent which types because of a change, and
 // how many bytes, is what Istio's own server sent.
 func TestDiffPushes(t *testing.T) {
-	files, err := filepath.Glob(pushDir + "/*.json")
-	if err != nil || len(files) < 20 {
-		t.Fatalf("%d recordings, %v", len(files), err)
-	}
-	base := filepath.Join(pushDir, "base.yaml")
-	before := scopeDetails(t, base, recordedPushVersion)
+	files := pushRecordings(t)
 	for _, file := range files {
-		name := strings.TrimSuffix(filepath.Base(file), ".json")
-		t.Run(name, func(t *testing.T) {
+		change, _, _ := strings.Cut(file, "@")
+		name := filepath.Base(change)
+		t.Run(strings.TrimSuffix(filepath.Base(file), ".json"), func(t *testing.T) {
 			t.Parallel()
 			text, err := os.ReadFile(file)
 			if err != nil {
@@ -52,8 +48,11 @@ func TestDiffPushes(t *testing.T) {
 			if err := json.Unmarshal(text, &want); err != nil {
 				t.Fatal(err)
 			}
-			head := pushHead(t, strings.TrimSuffix(file, ".json")+".yaml")
-			after := scopeDetails(t, head, recordedPushVersion)
+			version := "--istio-version=" + want.IstioVersion + ".0"
+			base := filepath.Join(filepath.Dir(file), "base.yaml")
+			head := pushHead(t, change+".yaml")
+			before := scopeDetails(t, base, version)
+			after := scopeDetails(t, head, version)
 			proxies, bytes, types := 0, int64(0), result.XDS[int]{}
 			for _, p := range want.Proxies {
 				sent := map[string]bool{}
@@ -74,7 +73,7 @@ func TestDiffPushes(t *testing.T) {
 					t.Errorf("%s/%s: -istiod +diff:\n%s", p.Namespace, p.Name, diff)
 				}
 			}
-			status, out, errs := run(t, "diff", "--base", base, "--head", head, recordedPushVersion, "-o", "json")
+			status, out, errs := run(t, "diff", "--base", base, "--head", head, version, "-o", "json")
 			if status != plugin.ExitYes && status != plugin.ExitOK {
 				t.Fatalf("exit status %d\n%s", status, errs)
 			}
@@ -92,6 +91,24 @@ func TestDiffPushes(t *testing.T) {
 			}
 		})
 	}
+}
+
+// pushRecordings lists the recordings of every change, for each Istio version that has a judge.
+func pushRecordings(t *testing.T) (files []string) {
+	t.Helper()
+	for _, pattern := range []string{"*.yaml", "*/*.yaml"} {
+		changes, err := filepath.Glob(filepath.Join(pushDir, pattern))
+		if err != nil || len(changes) < 10 {
+			t.Fatalf("%d changes match %s, %v", len(changes), pattern, err)
+		}
+		for _, change := range changes {
+			if filepath.Base(change) != "base.yaml" {
+				stem := strings.TrimSuffix(change, ".yaml")
+				files = append(files, stem+"@1.31.json", stem+"@1.32.json")
+			}
+		}
+	}
+	return files
 }
 
 // predictedTypes are the types that one proxy is sent because of all inputs.
@@ -125,7 +142,7 @@ func scopeDetails(t *testing.T, mesh string, flags ...string) *result.Audit {
 // kind and name, and without those that the file's comments delete.
 func pushHead(t *testing.T, change string) string {
 	t.Helper()
-	base, err := os.ReadFile(filepath.Join(pushDir, "base.yaml"))
+	base, err := os.ReadFile(filepath.Join(filepath.Dir(change), "base.yaml"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -56,8 +56,7 @@ func (r *factsReference) differingHosts(lists clusterLists, deltas [2]xdslist.De
 	hosts := map[string]bool{}
 	for i, delta := range deltas {
 		for _, resource := range slices.Concat(xdslist.At(r.lists[i], delta.Removed), xdslist.At(lists[i], delta.Added)) {
-			name, _ := parseCluster(resource.Name)
-			hosts[name.host] = true
+			hosts[hostOfCluster(resource.Name)] = true
 		}
 	}
 	for i, delta := range deltas {
@@ -82,8 +81,8 @@ func (r *factsReference) positionsOf(list int, host string) []int {
 	if r.byHost[list] == nil {
 		r.byHost[list] = map[string][]int{}
 		for i, resource := range r.lists[list] {
-			name, _ := parseCluster(resource.Name)
-			r.byHost[list][name.host] = append(r.byHost[list][name.host], i)
+			host := hostOfCluster(resource.Name)
+			r.byHost[list][host] = append(r.byHost[list][host], i)
 		}
 	}
 	return r.byHost[list][host]

@@ -10,7 +10,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
@@ -123,7 +122,7 @@ type comparer struct {
 	touched      map[string][]string  // services by the inputs that change them, once asked for
 	causing      map[string]bool      // inputs that change anything, once asked for
 
-	pushRules map[string]mesh.PushBehaviors // by group of the head; see rulesOf
+	pushRules map[string]pushRules // by group of the base; see rulesOf
 
 	catalog  *catalog // nil without Options.Fold
 	narrowed map[scopePair]*narrowing

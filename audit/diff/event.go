@@ -14,13 +14,21 @@ import (
 type event struct {
 	kind      string // istiod's kind: ServiceEntry for any service, Endpoints for its endpoints
 	object    object
-	hosts     []string // of kind ServiceEntry and Endpoints
+	hosts     []string // of kind ServiceEntry and Endpoints; for a DestinationRule, the services that match its host
+	service   object   // the Service or ServiceEntry that defines the hosts, if there is only one
 	headless  headless // of kind Endpoints
 	reconnect string   // every proxy connects afresh
 	forced    bool     // everything to everyone
 	own       bool     // of a Pod: everything to its own proxy
 	out       result.InputPush
+
+	routes      []*event // of the Gateway API routes that istiod converts again, because their parent is added or removed
+	revisions   []string // the only ones that read the resource; nil if all do
+	newAccounts bool     // of kind Endpoints: istiod reports a change of the service instead
+	isShadowed  bool     // of a PeerAuthentication that istiod ignores
 }
+
+func (o object) isService() bool { return o.kind == "Service" || o.kind == "ServiceEntry" }
 
 // headless is what more than endpoints the endpoints of a service change.
 type headless int
@@ -48,6 +56,22 @@ const (
 	pushPod       = "istiod sends a full push to the pod's own proxy, and pushes endpoints to proxies that import the pod's services"
 )
 
+// Descriptions for an istiod that also checks the dependencies of gateways.
+const (
+	pushUsers           = "istiod pushes to waypoints, and to the sidecars and gateways that use the changed resource"
+	pushScopedPeers     = "istiod pushes to waypoints, and to proxies that run in the resource's namespace or import its services"
+	pushScopedNamespace = "istiod pushes to waypoints and to proxies in the resource's namespace. If the resource is in the root namespace, " +
+		"istiod pushes to every proxy"
+)
+
+// forGateways selects the description that fits how istiod pushes a kind to gateways.
+func (c *comparer) forGateways(kind, unscoped, scoped string) string {
+	if c.everyIstiod(func(rules pushRules) bool { return rules.scopesGateways(kind) }) {
+		return scoped
+	}
+	return unscoped
+}
+
 var namespaced = []string{"EnvoyFilter", "AuthorizationPolicy", "RequestAuthentication", "WasmPlugin", "Telemetry"}
 
 // cniConfigMap configures the CNI plugin, and not istiod.
@@ -66,6 +90,7 @@ func (c *comparer) eventOf(in *result.Input) *event {
 		}
 		e.kind = made
 	}
+	e.revisions = c.readingRevisions(in)
 	var words string
 	switch {
 	case c.skipsPush(in):
@@ -80,7 +105,11 @@ func (c *comparer) eventOf(in *result.Input) *event {
 	case in.Kind == result.InputMeshConfig, e.kind == "ConfigMap":
 		e.forced, words = true, pushForced
 	case e.kind == "Service", e.kind == "ServiceEntry":
-		e.kind, e.hosts, words = "ServiceEntry", c.hostsFor(e.object), pushService
+		e.kind = "ServiceEntry"
+		e.service = e.object
+		e.hosts = c.editedHosts(in)
+		e.routes = c.routeEvents(in)
+		words = pushService
 	case e.kind == "Namespace":
 		e.kind, e.hosts, words = "ServiceEntry", c.changedHosts(in.ID), pushService
 	case e.kind == "Pod" && in.Change == "changed":
@@ -89,21 +118,43 @@ func (c *comparer) eventOf(in *result.Input) *event {
 	case e.kind == "EndpointSlice", e.kind == "Endpoints", e.kind == "WorkloadEntry", e.kind == "Pod", effect.IsWorkload(e.kind),
 		e.kind == "Node" && in.Change != "changed" && (c.causesAny(in.ID) || len(c.headlessHosts(e.object)) > 0): // through its DaemonSet pods
 		words = c.endpointsEvent(e, in)
-	case e.kind == "VirtualService", e.kind == "DestinationRule":
-		words = pushSidecar
+	case e.kind == "VirtualService":
+		words = c.forGateways(e.kind, pushSidecar, pushUsers)
+	case e.kind == "DestinationRule":
+		e.hosts = c.hostsMatchingRule(e.object)
+		words = c.forGateways(e.kind, pushSidecar, pushUsers)
 	case e.kind == "Sidecar":
 		words = pushSelected
 	case e.kind == "Gateway":
 		words = pushGateway
 	case e.kind == "PeerAuthentication":
-		words = pushPeers
+		e.isShadowed = c.isShadowed(in)
+		words = c.forGateways(e.kind, pushPeers, pushScopedPeers)
 	case slices.Contains(namespaced, e.kind):
-		words = pushNamespace
+		words = c.forGateways(e.kind, pushNamespace, pushScopedNamespace)
 	default:
 		return nil
 	}
 	e.out.Text = words
 	return e
+}
+
+// routeEvents returns an event for each Gateway API route whose parent is an added or removed Service.
+func (c *comparer) routeEvents(in *result.Input) (events []*event) {
+	service := objectOf(in.Ref())
+	for _, s := range []*side{c.base, c.head} {
+		if s.object(service) != nil {
+			continue
+		}
+		for i := range s.Idle {
+			idle := &s.Idle[i]
+			lacksParent := objectOf(idle.Missing) == service && strings.HasPrefix(idle.Field, "spec.parentRefs")
+			if lacksParent && translated.Kind(idle.Object.Kind) == "VirtualService" {
+				events = append(events, &event{kind: "VirtualService", object: objectOf(idle.Object)})
+			}
+		}
+	}
+	return events
 }
 
 // causesAny reports whether an input is a cause of any change.
@@ -158,21 +209,18 @@ func (c *comparer) changedHosts(input string) []string {
 func (c *comparer) endpointsEvent(e *event, in *result.Input) string {
 	switch {
 	case e.kind == "EndpointSlice", e.kind == "Endpoints":
-		e.hosts = c.hostsFor(c.sliceOf(in))
+		e.service = c.sliceOf(in)
+		e.hosts = c.hostsFor(e.service)
 	case e.kind == "ServiceEntry":
-		e.hosts = c.hostsFor(e.object)
+		e.service = e.object
+		e.hosts = c.editedHosts(in)
 	case e.kind == "Pod" && in.Change == "changed":
 		e.hosts = distinct(append(c.podServices(e.object), c.changedHosts(in.ID)...))
 	default:
 		e.hosts = distinct(append(c.headlessHosts(e.object), c.changedHosts(in.ID)...))
 	}
 	e.kind = "Endpoints"
-	for _, host := range e.hosts {
-		if c.anew(host) {
-			e.kind = "ServiceEntry"
-			return pushFirst
-		}
-	}
+	e.newAccounts = slices.ContainsFunc(e.hosts, c.anew)
 	for _, host := range e.hosts {
 		for _, s := range c.head.services[host] {
 			if s.Headless && s.Ref.Kind == "Service" {
@@ -180,10 +228,12 @@ func (c *comparer) endpointsEvent(e *event, in *result.Input) string {
 			}
 		}
 	}
-	switch e.headless {
-	case headlessTCP:
+	switch {
+	case e.headless == headlessTCP:
 		return pushHeadless
-	case headlessHTTP:
+	case e.newAccounts:
+		return pushFirst
+	case e.headless == headlessHTTP:
 		return pushNames
 	}
 	return pushEndpoints

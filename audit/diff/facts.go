@@ -3,6 +3,7 @@ package diff
 import (
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
@@ -12,15 +13,26 @@ import (
 type interest struct {
 	hosts   map[string]bool
 	objects map[object]bool
+	// namespaces have a changed PeerAuthentication, so all their services are of interest.
+	namespaces map[string]bool
+}
+
+func (in *interest) includes(o object) bool {
+	return in.objects[o] || o.isService() && in.namespaces[o.namespace]
 }
 
 func (c *comparer) setInterest(events []*event) {
-	in := interest{hosts: map[string]bool{}, objects: map[object]bool{}}
+	in := interest{hosts: map[string]bool{}, objects: map[object]bool{}, namespaces: map[string]bool{}}
 	for _, e := range events {
 		in.objects[e.object] = true
+		in.objects[e.service] = true
+		for _, route := range e.routes {
+			in.objects[route.object] = true
+		}
 		hosts := e.hosts
 		if e.kind == "PeerAuthentication" {
 			hosts = c.namespaceHosts(e.object.namespace)
+			in.namespaces[e.object.namespace] = true
 		}
 		for _, host := range hosts {
 			in.hosts[host] = true
@@ -33,8 +45,9 @@ func (c *comparer) setInterest(events []*event) {
 	}
 	for change := range xdslist.WithCatalog(c.out.Changes) {
 		for _, name := range []string{change.Resource, change.To} {
-			if cl, ok := parseCluster(name); ok {
-				in.hosts[cl.host] = true
+			host := hostOfCluster(name)
+			if host != "" {
+				in.hosts[host] = true
 			}
 		}
 	}
@@ -50,6 +63,8 @@ type scopeFacts struct {
 	rules map[object][]string   // hosts that a DestinationRule of interest is applied to
 	uses  map[object]bool
 	total gains // compared with an empty scope
+	// namespaces are those of the services in uses.
+	namespaces map[string]bool
 }
 
 // hostFacts is one service in a scope.
@@ -72,12 +87,17 @@ func (c *comparer) factsOf(s *side, scope *result.Scope) *scopeFacts {
 	}
 	f := *c.clusterFacts(scope)
 	c.facts[scope], f.uses = &f, map[object]bool{}
+	f.namespaces = map[string]bool{}
 	for i := len(s.isOfInterest); i < len(s.Objects); i++ {
-		s.isOfInterest = append(s.isOfInterest, c.interest.objects[objectOf(s.Objects[i].Ref)])
+		s.isOfInterest = append(s.isOfInterest, c.interest.includes(objectOf(s.Objects[i].Ref)))
 	}
 	for _, i := range scope.Uses {
 		if int(i) < len(s.Objects) && s.isOfInterest[i] {
-			f.uses[objectOf(s.Objects[i].Ref)] = true
+			used := objectOf(s.Objects[i].Ref)
+			f.uses[used] = true
+			if used.isService() {
+				f.namespaces[used.namespace] = true
+			}
 		}
 	}
 	return &f
@@ -110,6 +130,18 @@ func (c *comparer) clusterFacts(scope *result.Scope) *scopeFacts {
 	return c.listFacts[key]
 }
 
+func isAutoPassthroughCluster(name string) bool { return strings.HasPrefix(name, "outbound_.") }
+
+// hostOfCluster also recognizes the clusters of AUTO_PASSTHROUGH servers. istiod resends all of those with any cluster,
+// but their endpoints only with the host's. It returns "" for a cluster without a service.
+func hostOfCluster(name string) string {
+	if isAutoPassthroughCluster(name) {
+		return envoy.ParseClusterName(name).Host
+	}
+	cl, _ := parseCluster(name)
+	return cl.host
+}
+
 func (c *comparer) readFacts(lists clusterLists) *scopeFacts {
 	clusters, endpoints := lists[0], lists[1]
 	f := &scopeFacts{hosts: map[string]*hostFacts{}, rules: map[object][]string{}}
@@ -117,6 +149,10 @@ func (c *comparer) readFacts(lists clusterLists) *scopeFacts {
 		cl, ok := parseCluster(r.Name)
 		if !ok {
 			f.fixed += r.Bytes
+			host := hostOfCluster(r.Name)
+			if c.interest.hosts[host] {
+				f.host(host)
+			}
 			continue
 		}
 		relevant := c.interest.hosts[cl.host]
@@ -139,8 +175,9 @@ func (c *comparer) readFacts(lists clusterLists) *scopeFacts {
 		f.rules[o] = distinct(hosts)
 	}
 	for _, r := range endpoints {
-		if cl, ok := parseCluster(r.Name); ok && f.hosts[cl.host] != nil {
-			f.hosts[cl.host].eds = append(f.hosts[cl.host].eds, r)
+		h := f.hosts[hostOfCluster(r.Name)]
+		if h != nil {
+			h.eds = append(h.eds, r)
 		}
 	}
 	f.size = len(f.hosts)

@@ -2,7 +2,6 @@ package diff
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
@@ -55,45 +54,40 @@ func (c *comparer) sentTo(p *pair, e *event) sent {
 	if e.forced {
 		return everything
 	}
+	if !c.rulesOf(p).reads(e) {
+		return sent{}
+	}
 	s := c.sentForKind(p, e)
 	s.widensEDS = s.widensEDS && c.rulesOf(p).UnrelatedKindsResendEndpoints
+	for _, route := range e.routes {
+		s = s.union(c.sentTo(p, route))
+	}
 	return s
 }
 
 func (c *comparer) sentForKind(p *pair, e *event) sent {
-	rules := c.rulesOf(p)
-	sidecar, router := p.head.Kind == result.Sidecar, p.head.Kind != result.Sidecar // istiod filters pushes only for sidecars
+	switch {
+	case e.kind == "Endpoints":
+		return c.endpoints(p, e)
+	case !c.dependsOn(p, e):
+		return sent{}
+	}
 	switch e.kind {
 	case "VirtualService", "DestinationRule":
-		if router || c.uses(p, e.object) {
-			return c.routing(p, e)
-		}
+		return c.routing(p, e)
 	case "Sidecar":
-		if sidecar && (objectOf(c.baseScope(p).By) == e.object || objectOf(c.headScope(p).By) == e.object) {
-			if !rules.PartialUpdates {
-				return sent{lds: true, rds: true, nds: true, cds: allOfType, eds: allOfType}
-			}
-			return sent{lds: true, rds: true, nds: true, cds: extent{any: true, newHosts: true}, widensEDS: true}
+		if !c.rulesOf(p).PartialUpdates {
+			return sent{lds: true, rds: true, nds: true, cds: allOfType, eds: allOfType}
 		}
+		return sent{lds: true, rds: true, nds: true, cds: extent{any: true, newHosts: true}, widensEDS: true}
 	case "ServiceEntry":
-		if c.imports(p, e.hosts, e.object.namespace) || sidecar && serves(p, e.hosts) {
-			return service(e.hosts)
-		}
-	case "Endpoints":
-		return c.endpoints(p, e)
+		return service(c.pushedHosts(p, e))
 	case "PeerAuthentication":
 		return c.peers(p, e)
 	case "Gateway":
-		if router {
-			return sent{lds: true, rds: true, cds: allOfType, widensEDS: true}
-		}
-	default:
-		isMeshWide := c.isRoot(e.object.namespace) || e.kind == "Telemetry" && !rules.NamespacedPolicies
-		if router || isMeshWide || e.object.namespace == p.head.Namespace {
-			return policyTypes(e.kind)
-		}
+		return sent{lds: true, rds: true, cds: allOfType, widensEDS: true}
 	}
-	return sent{}
+	return c.policyTypes(p, e.kind)
 }
 
 // service is what a changed service makes istiod generate.
@@ -102,14 +96,22 @@ func service(hosts []string) sent {
 }
 
 // policyTypes are the types that a namespaced policy makes istiod generate.
-func policyTypes(kind string) sent {
+func (c *comparer) policyTypes(p *pair, kind string) sent {
+	s := sent{lds: true, widensEDS: true}
+	isGateway := p.head.Kind == result.Router
 	switch kind {
 	case "EnvoyFilter":
 		return sent{lds: true, rds: true, ecds: true, cds: allOfType, eds: allOfType}
 	case "WasmPlugin":
-		return sent{lds: true, ecds: true, widensEDS: true}
+		s.ecds = true
+	case "AuthorizationPolicy":
+		s.rds = isGateway && c.rulesOf(p).authorizesRoutes
+	case "RequestAuthentication":
+		if isGateway && c.rulesOf(p).proxiesFetchJWKS {
+			s.cds = allOfType
+		}
 	}
-	return sent{lds: true, widensEDS: true}
+	return s
 }
 
 // routing is what a VirtualService or DestinationRule makes istiod generate.
@@ -117,8 +119,15 @@ func (c *comparer) routing(p *pair, e *event) sent {
 	s := sent{lds: true, rds: true, cds: extent{any: true}}
 	switch rules := c.rulesOf(p); {
 	case e.kind == "DestinationRule":
-		s.cds.hosts = c.ruleHosts(p, e.object)
-		s.eds = extent{any: true, all: !rules.PartialUpdates, hosts: s.cds.hosts}
+		applied := c.ruleHosts(p, e)
+		s.cds.hosts = applied
+		if len(e.hosts) > 0 && c.uses(p, e.object) {
+			s.cds.hosts = e.hosts
+		}
+		s.eds = extent{any: true, all: !rules.PartialUpdates, hosts: applied}
+		if rules.RuleEndpointsByHost {
+			s.eds.hosts = s.cds.hosts
+		}
 	case rules.PartialUpdates:
 		s.cds.newHosts = true
 		s.widensEDS = true
@@ -134,89 +143,48 @@ func (c *comparer) routing(p *pair, e *event) sent {
 // headless service comes a change of the service, which is joined with them to
 // one push.
 func (c *comparer) endpoints(p *pair, e *event) sent {
-	sidecar, router := p.head.Kind == result.Sidecar, p.head.Kind != result.Sidecar
-	has := c.imports(p, e.hosts, e.object.namespace)
-	switch {
-	case e.headless == headlessTCP && (has || sidecar && serves(p, e.hosts)):
-		return service(e.hosts)
-	case e.headless == headlessHTTP:
-		s := sent{nds: true, widensEDS: true}
-		if has || router {
-			s.eds = extent{any: true, all: c.rulesOf(p).UnrelatedKindsResendEndpoints, hosts: e.hosts}
-		}
-		return s
-	case has || router:
-		return sent{eds: extent{any: true, hosts: e.hosts}}
+	rules := c.rulesOf(p)
+	var s sent
+	hasEndpoints := !e.newAccounts && c.dependsOn(p, e)
+	if hasEndpoints {
+		s.eds = extent{any: true, hosts: e.hosts}
 	}
-	return sent{}
+	changesService := e.newAccounts || e.headless == headlessTCP
+	if changesService && c.dependsOnService(p, e) {
+		s = service(e.hosts)
+		// istiod skips some types for a headless Service, but only if the push has no other kind (headlessOnly in cds.go).
+		if e.headless == headlessTCP && !hasEndpoints && rules.EndpointsKind {
+			s = sent{lds: p.head.Kind != result.Router, nds: true, eds: s.eds}
+		}
+	}
+	if e.headless == headlessHTTP {
+		s.nds = true
+		s.widensEDS = true
+		s.eds.all = s.eds.any && rules.UnrelatedKindsResendEndpoints
+	}
+	return s
 }
 
 // peers is what a PeerAuthentication makes istiod generate: listeners for the
 // proxies that it may be for, clusters and endpoints of services in its
 // namespace.
 func (c *comparer) peers(p *pair, e *event) sent {
-	rules, own := c.rulesOf(p), e.object.namespace == p.head.Namespace
-	isReached := own || p.head.Kind != result.Sidecar || !rules.NamespacedPolicies
-	switch {
-	case c.isRoot(e.object.namespace), !rules.PartialUpdates && isReached:
+	if c.isRoot(e.object.namespace) || !c.rulesOf(p).PartialUpdates {
 		return sent{lds: true, cds: allOfType, eds: allOfType}
-	case !rules.PartialUpdates:
-		return sent{}
 	}
-	var hosts []string
-	for _, host := range c.namespaceHosts(e.object.namespace) {
-		if c.imports(p, []string{host}, e.object.namespace) {
-			hosts = append(hosts, host)
-		}
-	}
-	if len(hosts) == 0 && !own && p.head.Kind == result.Sidecar {
-		return sent{}
-	}
-	return sent{lds: own, cds: extent{any: true, hosts: hosts}, eds: extent{any: true, hosts: hosts}}
+	namespace := e.object.namespace
+	services := extent{any: true, hosts: c.importedHosts(p, c.namespaceHosts(namespace), namespace)}
+	return sent{lds: namespace == p.head.Namespace, cds: services, eds: services}
 }
 
 func (c *comparer) baseScope(p *pair) *result.Scope { return c.base.scopes[p.base.Scope] }
 func (c *comparer) headScope(p *pair) *result.Scope { return c.head.scopes[p.head.Scope] }
 
-// uses reports whether a scope of the pair depends on the object.
-func (c *comparer) uses(p *pair, o object) bool {
-	return c.factsOf(c.base, c.baseScope(p)).uses[o] || c.factsOf(c.head, c.headScope(p)).uses[o]
-}
-
-// imports reports whether a scope of the pair has one of the hosts: clusters of
-// it, whichever namespace's service they are of, or a service of the namespace
-// that has none.
-func (c *comparer) imports(p *pair, hosts []string, namespace string) bool {
-	for _, s := range []*side{c.base, c.head} {
-		scope := c.baseScope(p)
-		if s == c.head {
-			scope = c.headScope(p)
-		}
-		f := c.factsOf(s, scope)
-		for _, host := range hosts {
-			if f.of(host) != nil {
-				return true
-			}
-			for _, svc := range s.services[host] {
-				if svc.Namespace == namespace && f.uses[objectOf(svc.Ref)] {
-					return true
-				}
-			}
-		}
-	}
-	return false
-}
-
-// serves reports whether the proxies themselves are endpoints of one of the hosts.
-func serves(p *pair, hosts []string) bool {
-	return slices.ContainsFunc(p.head.Resources.CDS, func(r *result.Resource) bool {
-		return strings.HasPrefix(r.Name, "inbound|") && slices.Contains(hosts, r.Service)
-	})
-}
-
 // ruleHosts are the services that a DestinationRule is applied to in a scope of the pair.
-func (c *comparer) ruleHosts(p *pair, o object) []string {
-	return distinct(slices.Concat(c.factsOf(c.base, c.baseScope(p)).rules[o], c.factsOf(c.head, c.headScope(p)).rules[o]))
+func (c *comparer) ruleHosts(p *pair, e *event) []string {
+	before := c.factsOf(c.base, c.baseScope(p))
+	after := c.factsOf(c.head, c.headScope(p))
+	return distinct(slices.Concat(before.rules[e.object], after.rules[e.object]))
 }
 
 // namespaceHosts are the services of a namespace, on either side.

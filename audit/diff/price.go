@@ -85,6 +85,7 @@ func (t *Trigger) event() *event {
 	e := &event{kind: t.Kind, object: objectOf(t.Object), forced: t.Kind == ""}
 	if s := t.Service; s != nil {
 		e.hosts = []string{s.Host}
+		e.service = objectOf(s.Ref)
 		if s.Headless && s.Ref.Kind == "Service" {
 			e.headless = headlessKind(s)
 		}

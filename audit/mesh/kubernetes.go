@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/portprotocol"
 )
 
 const (
@@ -66,7 +67,7 @@ func (v *View) kubernetesService(written *snapshot.Config[*corev1.ServiceSpec]) 
 	}
 	for i := range spec.Ports {
 		port := &spec.Ports[i]
-		s.Ports = append(s.Ports, Port{Name: port.Name, Number: int(port.Port), Protocol: kubernetesProtocol(port)})
+		s.Ports = append(s.Ports, Port{Name: port.Name, Number: int(port.Port), Protocol: portprotocol.Of(port, ParseProtocol)})
 	}
 	s.TrafficDistribution = v.trafficDistribution(spec.TrafficDistribution, &written.Meta)
 	return s

@@ -1,10 +1,6 @@
 package mesh
 
-import (
-	"strings"
-
-	corev1 "k8s.io/api/core/v1"
-)
+import "strings"
 
 // Protocol is the protocol that istiod takes a port to speak (REG-4, REG-5;
 // Istio pkg/config/protocol/instance.go).
@@ -85,36 +81,4 @@ func ParseProtocol(s string) Protocol {
 		return MySQL
 	}
 	return Unsupported
-}
-
-// kubernetesProtocol is the protocol of a Kubernetes Service's port (REG-4;
-// Istio pkg/config/kube/conversion.go).
-func kubernetesProtocol(port *corev1.ServicePort) Protocol {
-	if port.Protocol == corev1.ProtocolUDP {
-		return UDP
-	}
-	name := port.Name
-	if port.AppProtocol != nil {
-		name = *port.AppProtocol
-		switch name {
-		case "kubernetes.io/h2c":
-			return HTTP2
-		case "kubernetes.io/ws":
-			return HTTP
-		case "kubernetes.io/wss":
-			return HTTPS
-		}
-	}
-	if len(name) >= len(GRPCWeb) && strings.EqualFold(name[:len(GRPCWeb)], string(GRPCWeb)) {
-		return GRPCWeb
-	}
-	name, _, _ = strings.Cut(name, "-")
-	protocol := ParseProtocol(name)
-	if protocol == Unsupported {
-		switch port.Port {
-		case 25, 53, 3306, 27017: // SMTP, DNS, MySQL, MongoDB
-			return TCP
-		}
-	}
-	return protocol
 }

@@ -14,4 +14,13 @@ type PushBehaviors struct {
 	GatewayRoutesSkipClusters bool
 	// EndpointsKind marks the log format that has the kind Endpoints and the sizes of ambient mode's workload pushes (PUSH-5).
 	EndpointsKind bool
+	// ScopedGateways keeps a resource from the gateways that do not depend on it, unless it is a VirtualService (PUSH-6).
+	ScopedGateways bool
+	// ScopedGatewayRoutes sends a VirtualService only to the gateways that it is bound to (PUSH-7).
+	ScopedGatewayRoutes bool
+	// RuleEndpointsByHost makes a DestinationRule resend the endpoints of all services that match its host,
+	// even if another rule applies to them (PUSH-8).
+	RuleEndpointsByHost bool
+	// ComparesIstioMetadata ignores an update of metadata that leaves the istio.io labels and annotations unchanged (PUSH-9).
+	ComparesIstioMetadata bool
 }

@@ -96,7 +96,7 @@ func (s *Scoper) scopeOf(p *mesh.Proxy) *Scope {
 	}
 	made := &Scope{
 		Key: key, View: s.view, Kind: p.Kind, Namespace: p.Namespace, Sidecar: cfg, Named: in.egress,
-		Services: in.services, Visible: in.services, OutboundPolicy: in.policy, imports: in, scoper: s,
+		Services: in.services, Visible: in.services, OutboundPolicy: in.policy, imports: in, scoper: s, gateways: gateways,
 	}
 	switch {
 	case p.Kind == mesh.SidecarProxy:

@@ -41,6 +41,7 @@ type Scope struct {
 
 	imports  *imports
 	scoper   *Scoper
+	gateways *MergedGateway // nil unless a Gateway selects the proxies
 	waypoint waypointScope
 }
 
@@ -53,7 +54,7 @@ func (s *Scope) Service(host string) *Service {
 }
 
 // DependsOn are the VirtualServices, with their delegates, and the
-// DestinationRules of which a change makes istiod push to a sidecar of the scope
+// DestinationRules of which a change makes istiod push to a proxy of the scope
 // (Istio SidecarScope.AddConfigDependencies), each once.
 func (s *Scope) DependsOn() []*snapshot.Meta {
 	var out []*snapshot.Meta
@@ -64,12 +65,21 @@ func (s *Scope) DependsOn() []*snapshot.Meta {
 			out = append(out, m)
 		}
 	}
-	for _, l := range s.Egress {
-		for _, vs := range l.VirtualServices {
+	addRoutes := func(routes []*mesh.VirtualService) {
+		for _, vs := range routes {
 			add(vs.Meta)
 			for _, origin := range vs.Origins {
 				add(origin.Object)
 			}
+		}
+	}
+	for _, l := range s.Egress {
+		addRoutes(l.VirtualServices)
+	}
+	if s.gateways != nil {
+		index := s.scoper.virtualServices
+		for _, name := range s.gateways.Names {
+			addRoutes(index.ordered(s.Namespace, name, index.public[name], false))
 		}
 	}
 	if s.imports == nil {

@@ -37,9 +37,8 @@ func (s *ScopeResult) SplitUses() (common, own []result.Ref) {
 		own = append(own, m.Ref())
 	}
 	for _, host := range s.scope.Overrides().Services {
-		if svc := s.scope.Service(host); !s.hasCluster(svc) {
-			own = append(own, svc.Ref)
-		}
+		svc := s.scope.Service(host)
+		own = s.appendService(own, svc, s.hasCluster(svc))
 	}
 	return s.uses.refs, own
 }
@@ -51,7 +50,7 @@ func (s *ScopeResult) hasCluster(svc *scope.Service) bool {
 }
 
 func (s *ScopeResult) usesOf(of *scope.Scope) []result.Ref {
-	if of.Kind != mesh.SidecarProxy {
+	if of.Kind == mesh.WaypointProxy {
 		return nil
 	}
 	dependencies := of.DependsOn()
@@ -63,10 +62,21 @@ func (s *ScopeResult) usesOf(of *scope.Scope) []result.Ref {
 	for _, r := range s.Resources.CDS {
 		sent[r.Service] = true
 	}
-	for _, svc := range of.Services {
-		if !sent[svc.Host] {
-			out = append(out, svc.Ref)
-		}
+	for _, svc := range of.Visible {
+		out = s.appendService(out, svc, sent[svc.Host])
 	}
 	return out
+}
+
+// appendService adds a service unless a cluster identifies it. A cluster's name has the host, but not the service's namespace.
+func (s *ScopeResult) appendService(uses []result.Ref, svc *scope.Service, hasCluster bool) []result.Ref {
+	if !hasCluster {
+		return append(uses, svc.Ref)
+	}
+	view := s.scope.View
+	isElsewhere := func(other *mesh.Service) bool { return other.Namespace != svc.Namespace }
+	if slices.ContainsFunc(view.ServicesByHost(svc.Host), isElsewhere) {
+		return append(uses, view.Service(svc.Host, svc.Namespace).Ref) // the definition that result.Service names
+	}
+	return uses
 }

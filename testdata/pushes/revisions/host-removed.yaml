@@ -1,0 +1,9 @@
+# A ServiceEntry loses one of its hosts.
+apiVersion: networking.istio.io/v1
+kind: ServiceEntry
+metadata: {name: partners, namespace: shop, creationTimestamp: '2026-01-01T00:00:00Z'}
+spec:
+  hosts: [a.example.com]
+  ports:
+  - {name: main, number: 80, protocol: HTTP}
+  resolution: DNS
