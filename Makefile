@@ -292,6 +292,14 @@ endif
 	$(CONFORM) -messages ../bin/messages -lenient -bytes-bars \
 	  $(if $(ISTIO_MOD),,-rules rules.md $(addprefix ../,$(CASES) $(REGRESS)) bin/shapes/* bin/samples-meshes/*) $(MESHES)/*
 
+PUSH_SEED   ?= 52000
+PUSH_MESHES ?= 15
+
+.PHONY: conformance-pushes
+conformance-pushes: conformance-build ## Compare the push cost with the pushes of istiod $(ISTIO), for two random edits of each of $(PUSH_MESHES) meshes
+	cd conformance && rm -rf $(JUDGE_BIN)/pushes && $(GENMESH) -seed $(PUSH_SEED) -n $(PUSH_MESHES) -o $(JUDGE_BIN)/pushes && \
+	  $(JUDGE_BIN)/edits -plugin ../$(BIN) -judge $(JUDGE_BIN)/judge -pushes -each 2 -seed $(PUSH_SEED) $(JUDGE_BIN)/pushes/*
+
 conformance-full: conformance-build ## Compare on $(FULL) random meshes with fresh seeds (BASE=N starts at seed N; an interrupted run resumes)
 	@echo "seeds from $(BASE); to go on: make conformance-full ISTIO=$(ISTIO) BASE=$(BASE) FULL=$(FULL)"
 	cd conformance && rm -rf $(JUDGE_BIN)/full && $(GENMESH) -seed $(BASE) -n $(FULL) -o $(JUDGE_BIN)/full
@@ -373,5 +381,5 @@ conformance-record: conformance-build ## Record the output of istiod $(ISTIO) fo
 	conformance/record.sh $(ISTIO) conformance/$(JUDGE_BIN)
 	conformance/record-clusters.sh $(ISTIO) conformance/$(JUDGE_BIN)
 
-pushes-record: conformance-build ## Record the pushes that istiod sends after each change (testdata/pushes)
-	conformance/record-pushes.sh
+pushes-record: conformance-build ## Record the pushes that istiod $(ISTIO) sends after each change (testdata/pushes)
+	conformance/record-pushes.sh $(ISTIO) conformance/$(JUDGE_BIN)

@@ -1,18 +1,18 @@
 #!/usr/bin/env bash
-# Records what Istio's own server sends to connected proxies because of a change,
-# for the plugin's ordinary tests: testdata/pushes/base.yaml is the mesh, each other
-# file there a change: objects that come, or replace those of the same name, and in
-# comments "# delete: KIND/NAMESPACE/NAME" those that go.
-# Usage: conformance/record-pushes.sh [NAME ...]
+# Records what istiod sends to connected proxies after each change in testdata/pushes, for make test.
+# A change applies to the base.yaml in its directory. Its resources are added, or replace those of the same name.
+# A comment "# delete: KIND/NAMESPACE/NAME" removes a resource.
+# Usage: conformance/record-pushes.sh VERSION DIRECTORY_OF_PROGRAMS [CHANGE.yaml ...]
 set -euo pipefail
 cd "$(dirname "$0")/.."
-dir=testdata/pushes judge=conformance/bin/judge
+version=$1 judge=$2/judge
+shift 2
 if [ $# -eq 0 ]; then
-  set -- $(basename -s .yaml -a $dir/*.yaml | grep -vx base)
-  rm -f $dir/*.json
+  set -- $(find testdata/pushes -name '*.yaml' ! -name base.yaml)
 fi
-for name in "$@"; do
+for change in "$@"; do
+  base=$(dirname "$change")/base.yaml
   gone=()
-  while read -r key; do gone+=(-without "$key"); done < <(sed -n 's/^# delete: //p' "$dir/$name.yaml")
-  "$judge" -f $dir/base.yaml -then $dir/base.yaml -then "$dir/$name.yaml" "${gone[@]}" -o "$dir/$name.json"
+  while read -r key; do gone+=(-without "$key"); done < <(sed -n 's/^# delete: //p' "$change")
+  "$judge" -f "$base" -then "$base" -then "$change" "${gone[@]}" -o "${change%.yaml}@$version.json"
 done

@@ -169,13 +169,21 @@ func (o *options) predicted(base, head string) (*change, error) {
 	return d.expand(), nil
 }
 
+// The exit codes with which diff still prints a report.
+const (
+	exitDifferent  = 1
+	exitIncomplete = 3
+)
+
 // diff runs the plugin's diff.
 func (o *options) diff(base, head string, more ...string) (*diffReport, error) {
 	var out, errs bytes.Buffer
 	cmd := exec.Command(o.plugin, append([]string{"diff", "--base", base, "--head", head, "-o", "json", "-q", "--istio-version", report.IstioRelease}, more...)...)
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	var exit *exec.ExitError
-	if err := cmd.Run(); err != nil && !(errors.As(err, &exit) && exit.ExitCode() == 1) {
+	err := cmd.Run()
+	hasReport := err == nil || errors.As(err, &exit) && (exit.ExitCode() == exitDifferent || exit.ExitCode() == exitIncomplete)
+	if !hasReport {
 		return nil, fmt.Errorf("plugin: %w: %s", err, strings.TrimSpace(errs.String()))
 	}
 	d := &diffReport{}

@@ -14,6 +14,8 @@ type edited struct {
 	text   string
 	object string // "Kind namespace/name"
 	what   string
+
+	isGatewayAPI bool
 }
 
 type tree = map[string]any
@@ -64,6 +66,7 @@ func edit(mesh string, r *rand.Rand) (*edited, error) {
 	i := byKind[kind][r.IntN(len(byKind[kind]))]
 	meta, _ := objects[i]["metadata"].(tree)
 	name := fmt.Sprintf("%s %v/%v", kind, text(meta["namespace"]), text(meta["name"]))
+	isGatewayAPI := strings.HasPrefix(text(objects[i]["apiVersion"]), "gateway.networking.")
 	list := mutations[kind]
 	choices := len(list) + 1
 	if kind == "EndpointSlice" {
@@ -71,7 +74,7 @@ func edit(mesh string, r *rand.Rand) (*edited, error) {
 	}
 	choice := r.IntN(choices)
 	if choice == len(list) {
-		return &edited{strings.Join(slices.Delete(docs, i, i+1), "\n---\n"), name, "remove " + name}, nil
+		return &edited{strings.Join(slices.Delete(docs, i, i+1), "\n---\n"), name, "remove " + name, isGatewayAPI}, nil
 	}
 	if !list[choice].do(objects[i], r) {
 		return nil, nil
@@ -81,7 +84,7 @@ func edit(mesh string, r *rand.Rand) (*edited, error) {
 		return nil, err
 	}
 	docs[i] = strings.TrimSuffix(string(doc), "\n")
-	return &edited{strings.Join(docs, "\n---\n"), name, list[choice].name + " of " + name}, nil
+	return &edited{strings.Join(docs, "\n---\n"), name, list[choice].name + " of " + name, isGatewayAPI}, nil
 }
 
 func text(v any) string {

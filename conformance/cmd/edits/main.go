@@ -127,12 +127,19 @@ func (o *options) random() (bool, error) {
 		all = tally{all.done + t.done, all.wrong + t.wrong, all.refused + t.refused}
 	}
 	fmt.Printf("%d edits, %d predicted, %d not; %d more were refused by Istio's validation\n", all.done, all.done-all.wrong, all.wrong, all.refused)
+	if o.pushes {
+		return reportPushes(all), nil
+	}
 	return all.wrong == 0, nil
 }
 
 // mesh edits one mesh so many times; number is that of the last edit before.
 func (o *options) mesh(file string, edits, number int) (tally, error) {
 	var t tally
+	file, err := o.withGateways(file)
+	if err != nil {
+		return t, err
+	}
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return t, err
@@ -149,7 +156,7 @@ func (o *options) mesh(file string, edits, number int) (tally, error) {
 		if err != nil {
 			return t, err
 		}
-		if e == nil {
+		if e == nil || o.pushes && e.isGatewayAPI { // the judge cannot change those while proxies are connected
 			continue
 		}
 		head := filepath.Join(o.work, "head.yaml")

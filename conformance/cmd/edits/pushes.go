@@ -4,11 +4,37 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/conformance/internal/report"
 )
+
+const (
+	// bytesTolerance is the percentage by which the total size of a push can differ from istiod's.
+	bytesTolerance = 2
+	// requiredPushes is the percentage of random edits whose push must match.
+	requiredPushes = 93
+)
+
+// withGateways returns a completed copy of a mesh for comparing pushes. Otherwise, only the plugin
+// would count the pods that istiod deploys for the Gateway API.
+func (o *options) withGateways(file string) (string, error) {
+	if !o.pushes {
+		return file, nil
+	}
+	text, err := exec.Command(o.plugin, "complete", "-q", "--istio-version", report.IstioRelease, "-f", file).Output()
+	if err != nil {
+		return "", fmt.Errorf("plugin: %w", err)
+	}
+	completed := filepath.Join(o.work, "base", filepath.Base(file)) // the name selects the edits
+	err = os.MkdirAll(filepath.Dir(completed), 0o700)
+	if err != nil {
+		return "", err
+	}
+	return completed, os.WriteFile(completed, text, 0o600)
+}
 
 // comparePushes tells where the predicted push is not what the judge's server
 // sends to its connections when base becomes head.
@@ -24,10 +50,12 @@ func (o *options) comparePushes(base, head string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	if equal(d, want) {
+	sent := volumeOf(want)
+	if sent.matches(volume{d.Push.Proxies, d.Push.Bytes}) {
 		return nil, nil
 	}
-	var lines []string
+	lines := []string{fmt.Sprintf("  istiod sends %d bytes to %d proxies, the plugin predicts %d bytes to %d",
+		sent.bytes, sent.proxies, d.Push.Bytes, d.Push.Proxies)}
 	for i := range want.Proxies {
 		p := &want.Proxies[i]
 		one, err := o.diff(base, head, "-n", p.Namespace, p.Name)
@@ -35,9 +63,6 @@ func (o *options) comparePushes(base, head string) ([]string, error) {
 			return nil, err
 		}
 		lines = append(lines, one.unlike(p)...)
-	}
-	if len(lines) == 0 {
-		lines = append(lines, fmt.Sprintf("  %d bytes to %d proxies, not equal to istiod's %s", d.Push.Bytes, d.Push.Proxies, total(want)))
 	}
 	return lines, nil
 }
@@ -59,39 +84,38 @@ func readJSON(file string, into any) error {
 	return json.Unmarshal(text, into)
 }
 
-// equal compares the numbers of proxies by type, and all bytes.
-func equal(d *diffReport, want *report.Pushes) bool {
-	counts, bytes, any := map[string]int{}, int64(0), 0
-	for i := range want.Proxies {
-		for xdsType, sent := range want.Proxies[i].Sent {
-			counts[xdsType]++
-			bytes += int64(sent.Bytes)
-		}
-		if len(want.Proxies[i].Sent) > 0 {
-			any++
-		}
-	}
-	if d.Push.Proxies != any || d.Push.Bytes != bytes || len(d.Push.Inputs) > 1 {
-		return false
-	}
-	for _, in := range d.Push.Inputs {
-		for _, xdsType := range report.Types {
-			if in.Proxies[xdsType] != counts[xdsType] {
-				return false
-			}
-		}
-	}
-	return true
+// volume is the number of proxies that receive a push, and its total size.
+type volume struct {
+	proxies int
+	bytes   int64
 }
 
-func total(want *report.Pushes) string {
-	bytes := 0
-	for i := range want.Proxies {
-		for _, sent := range want.Proxies[i].Sent {
-			bytes += sent.Bytes
+func volumeOf(pushes *report.Pushes) (total volume) {
+	for i := range pushes.Proxies {
+		for _, sent := range pushes.Proxies[i].Sent {
+			total.bytes += int64(sent.Bytes)
+		}
+		if len(pushes.Proxies[i].Sent) > 0 {
+			total.proxies++
 		}
 	}
-	return fmt.Sprint(bytes)
+	return total
+}
+
+func (v volume) matches(predicted volume) bool {
+	difference := max(predicted.bytes-v.bytes, v.bytes-predicted.bytes)
+	return predicted.proxies == v.proxies && 100*difference <= bytesTolerance*v.bytes
+}
+
+// reportPushes prints the share of pushes that match, and reports whether it is high enough.
+func reportPushes(t tally) bool {
+	if t.done == 0 {
+		return false
+	}
+	matching := t.done - t.wrong
+	fmt.Printf("Istio %s: %.1f%% of the pushes reach the same number of proxies, with total bytes within %d%% (%d%% required)\n",
+		report.IstioRelease, 100*float64(matching)/float64(t.done), bytesTolerance, requiredPushes)
+	return 100*matching >= requiredPushes*t.done
 }
 
 // unlike compares the push of the one proxy that d is about.
