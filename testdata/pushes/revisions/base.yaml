@@ -334,11 +334,11 @@ apiVersion: v1
 kind: Service
 metadata:
   name: hidden
-  namespace: shop
+  namespace: pay
   annotations: {networking.istio.io/exportTo: '~'}
 spec:
   clusterIP: 10.96.0.4
-  selector: {app: db}
+  selector: {app: api}
   ports:
   - {name: http, port: 9000, targetPort: 9000}
 ---
@@ -346,16 +346,13 @@ apiVersion: discovery.k8s.io/v1
 kind: EndpointSlice
 metadata:
   name: hidden-0
-  namespace: shop
+  namespace: pay
   labels: {kubernetes.io/service-name: hidden}
 addressType: IPv4
 endpoints:
-- addresses: [10.244.0.2]
+- addresses: [10.244.0.4]
   conditions: {ready: true}
-  targetRef: {kind: Pod, name: db-0, namespace: shop}
-- addresses: [10.244.0.3]
-  conditions: {ready: true}
-  targetRef: {kind: Pod, name: db-1, namespace: shop}
+  targetRef: {kind: Pod, name: api, namespace: pay}
 ports:
 - {name: http, port: 9000, protocol: TCP}
 ---
@@ -470,13 +467,13 @@ spec:
 ---
 apiVersion: networking.istio.io/v1
 kind: VirtualService
-metadata: {name: internal, namespace: shop}
+metadata: {name: internal, namespace: pay}
 spec:
-  hosts: [web.shop.svc.cluster.local]
+  hosts: [api.pay.svc.cluster.local]
   exportTo: [.]
   http:
   - route:
-    - destination: {host: hidden.shop.svc.cluster.local}
+    - destination: {host: hidden.pay.svc.cluster.local}
 ---
 apiVersion: networking.istio.io/v1
 kind: DestinationRule

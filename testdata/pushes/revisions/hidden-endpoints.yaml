@@ -3,12 +3,12 @@ apiVersion: discovery.k8s.io/v1
 kind: EndpointSlice
 metadata:
   name: hidden-0
-  namespace: shop
+  namespace: pay
   labels: {kubernetes.io/service-name: hidden}
 addressType: IPv4
 endpoints:
-- addresses: [10.244.0.2]
+- addresses: [10.244.0.4]
   conditions: {ready: true}
-  targetRef: {kind: Pod, name: db-0, namespace: shop}
+  targetRef: {kind: Pod, name: api, namespace: pay}
 ports:
-- {name: http, port: 9000, protocol: TCP}
+- {name: http, port: 9001, protocol: TCP}
