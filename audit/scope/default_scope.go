@@ -17,7 +17,7 @@ func (s *Scoper) defaultImports(from source, ns string) *imports {
 	if from != fromVisible {
 		x, key := s.virtualServices, boundTo{ns, meshGateway}
 		in.overrides.Routes = slices.Concat(x.private[key], x.exported[key], common.routesFor[ns])
-		routes = x.ordered(ns, meshGateway, x.public[meshGateway], s.view.Flags.UnifiedSidecarScope)
+		routes = x.ordered(ns, meshGateway, x.public[meshGateway], ownFirstForSidecars(s.view))
 	}
 	if hosts := s.hostsThatMayDiffer(ns, in.overrides.Routes); len(hosts) > 0 {
 		own := s.importHosts(from, ns, hosts, in.overrides.routesTo(hosts, routes))

@@ -92,11 +92,25 @@ func gatewayAPIRoute(vs *mesh.VirtualService) bool {
 	return vs.Annotations[routeSemanticsAnnotation] == "gateway"
 }
 
+// ownFirst names the parts of istiod's order that begin with the Gateway API routes of the proxy's own namespace.
+type ownFirst int
+
+const (
+	inNoPart ownFirst = iota
+	inPublicPart
+	inEveryPart
+)
+
+func ownFirstForSidecars(view *mesh.View) ownFirst {
+	if view.Flags.UnifiedSidecarScope {
+		return inEveryPart
+	}
+	return inNoPart
+}
+
 // ordered are the VirtualServices of a gateway name for proxies of a
-// namespace, in istiod's order (VIS-8): private, exported, public. Each part
-// begins with what the namespace's own Gateway API routes made; routers do so
-// only in the public part.
-func (v *virtualServices) ordered(ns, gateway string, public []*mesh.VirtualService, allParts bool) []*mesh.VirtualService {
+// namespace, in istiod's order (VIS-8): private, exported, public.
+func (v *virtualServices) ordered(ns, gateway string, public []*mesh.VirtualService, first ownFirst) []*mesh.VirtualService {
 	key := boundTo{ns, gateway}
 	private, exported := v.private[key], v.exported[key]
 	if len(private) == 0 && len(exported) == 0 && !v.gatewayAPI[ns] {
@@ -104,7 +118,7 @@ func (v *virtualServices) ordered(ns, gateway string, public []*mesh.VirtualServ
 	}
 	out := make([]*mesh.VirtualService, 0, len(private)+len(exported)+len(public))
 	for i, part := range [][]*mesh.VirtualService{private, exported, public} {
-		if !allParts && i < 2 {
+		if first == inNoPart || first == inPublicPart && i < 2 {
 			out = append(out, part...)
 			continue
 		}
@@ -128,7 +142,7 @@ func (s *Scoper) GatewayVirtualServices(namespace, gateway string) []*mesh.Virtu
 			s.tellHiddenRoute(vs, namespace)
 		}
 	}
-	return s.virtualServices.ordered(namespace, gateway, s.virtualServices.public[gateway], false)
+	return s.virtualServices.ordered(namespace, gateway, s.virtualServices.public[gateway], inPublicPart)
 }
 
 // importVirtualServices selects the VirtualServices of one egress listener: one
@@ -139,7 +153,7 @@ func (b *importer) importVirtualServices(l *EgressListener, hosts *egressHosts) 
 	if !b.explains { // an explanation also names the VirtualServices that are not imported
 		public = b.virtualServices.publicMesh.candidates(hosts)
 	}
-	candidates := b.virtualServices.ordered(b.ns, meshGateway, public, b.view.Flags.UnifiedSidecarScope)
+	candidates := b.virtualServices.ordered(b.ns, meshGateway, public, ownFirstForSidecars(b.view))
 	if b.explains {
 		for _, vs := range b.virtualServices.all[meshGateway] {
 			isHidden := b.tellHiddenRoute(vs, b.ns)
