@@ -79,7 +79,7 @@ func (s *Scope) DependsOn() []*snapshot.Meta {
 	if s.gateways != nil {
 		index := s.scoper.virtualServices
 		for _, name := range s.gateways.Names {
-			addRoutes(index.ordered(s.Namespace, name, index.public[name], false))
+			addRoutes(index.ordered(s.Namespace, name, index.public[name], inPublicPart))
 		}
 	}
 	if s.imports == nil {
