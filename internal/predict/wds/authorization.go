@@ -45,7 +45,9 @@ func (b *builder) addAuthorizationPolicies() {
 func (b *builder) selectorPolicyNames(workload *snapshot.Meta) []string {
 	names := b.selectingPolicies.matching(workload.Namespace, workload.Labels)
 	names = append(names, b.selectingPolicies.matching(b.view.RootNamespace, workload.Labels)...)
-	if len(workload.Labels) == 0 { // istiod then skips the selector check (Istio pkg/kube/krt/filter.go, FilterSelects)
+	// See FilterSelects in Istio pkg/kube/krt/filter.go.
+	skipsSelectors := len(workload.Labels) == 0 && !b.view.Behaviours.Ambient.UnlabeledWorkloads
+	if skipsSelectors {
 		names = slices.Concat(b.selectorPolicies[workload.Namespace], b.selectorPolicies[b.view.RootNamespace])
 	}
 	slices.Sort(names)
