@@ -57,6 +57,7 @@ func TestEqualLabelValueNeedsSimilarKey(t *testing.T) {
 		service("db", "cnpg.io/cluster: orders"):                         `!MA1015`,
 		service("solver", `acme.cert-manager.io/http01-solver: "true"`):  `!MA1015`,
 		service("api", "app.kubernetes.io/name: orders"):                 `error\[MA1015\].*selector: \{app: "orders"\}`,
+		service("api", "ap: orders"):                                     `error\[MA1015\].*selector: \{app: "orders"\}`,
 		service("api", "app: odrers"):                                    `error\[MA1015\].*selector: \{app: "orders"\}`,
 		service("orders", "role: primary"):                               `warning\[MA1015\].*The workload is assumed to be absent`,
 		service("orders", "role: primary") + meshtest.Namespaces("shop"): `error\[MA1015\]`,
@@ -101,4 +102,26 @@ func TestExclusionNeedsNoImport(t *testing.T) {
 		sidecar := storeEdit{"Sidecar store/default", "egress: [{hosts: [" + hosts + "]}]"}
 		expectText(t, storeText(t, base, base.with(sidecar), "--fail-on", "lost"), want)
 	}
+}
+
+func TestExclusionIsNoMistypedImport(t *testing.T) {
+	mesh := meshtest.Namespaces("shop", "data") + httpServer("shop/web") + httpServer("data/store") +
+		meshtest.Object("Sidecar", "shop/default", "egress: [{hosts: [./*, data/*, ~data/store.data.svc.cluster.local]}]")
+	expectText(t, outputOf(t, mesh, "lint"), `No findings`, `!MA2007`)
+}
+
+// The remedy names only the Sidecar of the proxies with large growth, so the other namespaces keep the new hosts.
+func TestSidecarRemedyCountsOnlyItsNamespaces(t *testing.T) {
+	base := meshtest.Namespaces("pay", "data", "shop") + httpServer("pay/bank") + httpServer("shop/web")
+	for _, name := range strings.Fields("a b c d e f g h i j") {
+		base += httpServer("data/" + name)
+	}
+	sidecar := func(hosts string) string {
+		return meshtest.Object("Sidecar", "pay/default", "egress: [{hosts: ["+hosts+"]}]")
+	}
+	entry := meshtest.Object("ServiceEntry", "shop/api", "hosts: [a.example, b.example, c.example, d.example]", "resolution: DNS",
+		"ports: [{number: 443, name: tls, protocol: TLS}]")
+	_, out, _ := run(t, "diff", saveText(t, "base.yaml", base+sidecar("./*")), saveText(t, "head.yaml", base+sidecar("'*/*'")+entry),
+		"--fail-on", "bytes>5%")
+	expectText(t, strings.Join(strings.Fields(out), " "), `None of the steps below is enough`, `Sidecar pay/default`)
 }

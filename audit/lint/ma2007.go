@@ -44,6 +44,9 @@ func (e *egressLines) check(s *sidecarConfig, field, line string, hosts []string
 	if namespace == "." {
 		namespace = s.Namespace
 	}
+	if e.view.Behaviours.EgressExclusions && strings.HasPrefix(namespace, "~") {
+		return // an exclusion imports nothing
+	}
 	if !ok || namespace == "~" || host == "~" || namespace == e.view.RootNamespace && host == "*" {
 		return // the usual line for istiod and the gateways, whatever is there
 	}
