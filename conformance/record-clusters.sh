@@ -12,7 +12,7 @@ if [ "$version" = 1.31 ]; then
 else
   out=testdata/multicluster-$version
   sidecar_seeds=(2 33)
-  ambient_seeds=(1 3 6)
+  ambient_seeds=(1 3 6 1611026)
 fi
 rm -rf "$out"
 for seed in "${sidecar_seeds[@]}"; do

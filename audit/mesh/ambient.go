@@ -100,6 +100,7 @@ func (v *View) indexWaypoints(snap, config *snapshot.Snapshot) {
 		o := &snap.Routing[i]
 		if spec, ok := o.Spec.(*gatewayv1.GatewaySpec); ok && v.Selected(o.Namespace) {
 			w := newWaypoint(o, spec, classes[string(spec.GatewayClassName)])
+			w.network = v.Ambient.Network
 			v.Ambient.gateways[podKey{o.Namespace, o.Name}] = w
 			if w.ready() {
 				v.Ambient.waypoints = append(v.Ambient.waypoints, w)
@@ -268,7 +269,7 @@ func (p *Proxy) Waypoints() (out []*Waypoint) {
 		candidates = slices.Concat(candidates, p.View.Ambient.adopted)
 	}
 	for _, w := range candidates {
-		reachable := w.Host != "" || p.Network == p.View.Ambient.Network
+		reachable := w.Host != "" || p.Network == w.network
 		if reachable && slices.ContainsFunc(p.Targets, func(t ServiceTarget) bool { return w.addresses(t.Service) }) {
 			out = append(out, w)
 		}

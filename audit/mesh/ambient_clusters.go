@@ -114,8 +114,8 @@ func (v *View) addRemoteServices(remote *View) {
 		if known || binding.DeclaredBy == nil {
 			continue
 		}
-		binding.Waypoint = v.adoptWaypoint(binding.Waypoint, remote)
-		binding.Canary = v.adoptWaypoint(binding.Canary, remote)
+		binding.Waypoint = v.adoptWaypoint(binding.Waypoint)
+		binding.Canary = v.adoptWaypoint(binding.Canary)
 		a.bind(s, binding)
 	}
 }
@@ -124,7 +124,7 @@ func (v *View) addRemoteServices(remote *View) {
 func (v *View) addRemoteWorkloads(remote *View) {
 	for _, w := range remote.Ambient.waypoints {
 		if workloads := remote.Ambient.workloads[w]; len(workloads) > 0 {
-			local := v.adoptWaypoint(w, remote)
+			local := v.adoptWaypoint(w)
 			v.Ambient.workloads[local] = append(v.Ambient.workloads[local], workloads...)
 		}
 	}
@@ -132,13 +132,15 @@ func (v *View) addRemoteWorkloads(remote *View) {
 
 // adoptWaypoint returns the waypoint that has the address of a remote one, which can be nil. istiod identifies waypoints by
 // their addresses, so a local proxy can serve a remote Gateway.
-func (v *View) adoptWaypoint(other *Waypoint, remote *View) *Waypoint {
+func (v *View) adoptWaypoint(other *Waypoint) *Waypoint {
 	a := v.Ambient
-	if other == nil || other.Host == "" && a.Network != remote.Ambient.Network {
-		return other
+	if other == nil {
+		return nil
 	}
 	for _, w := range slices.Concat(a.waypoints, a.adopted) {
-		if w.Host == other.Host && w.IP == other.IP && (w.Host == "" || w.Namespace == other.Namespace) {
+		hasSameHost := w.Host != "" && w.Host == other.Host && w.Namespace == other.Namespace
+		hasSameIP := w.Host == "" && w.IP == other.IP && w.network == other.network
+		if hasSameHost || hasSameIP {
 			return w
 		}
 	}

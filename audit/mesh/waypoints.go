@@ -37,6 +37,7 @@ type Waypoint struct {
 	ServiceAccounts []string        // one entry for each pod, sorted
 	InboundBinding  *InboundBinding // set if ztunnel terminates HBONE in front of the waypoint
 
+	network    string // of its cluster; an IP address is unique only within that network
 	spec       *gatewayv1.GatewaySpec
 	namespaces klabels.Selector // the namespaces that may bind to it; nil: only its own
 }
