@@ -217,7 +217,7 @@ func (v *View) bindService(s *Service, object *snapshot.Meta) WaypointBinding {
 	if v.Behaviours.Ambient.CanaryWaypoints {
 		v.bindCanary(&b, object)
 	}
-	if v.Behaviours.Ambient.CanaryVisibility && s.isHiddenFrom(b.Canary) {
+	if v.Behaviours.Ambient.canaryVisibility && s.isHiddenFrom(b.Canary) {
 		b.Canary = nil
 		b.CanaryWeight = 0
 		b.CanaryProblem = WaypointNotVisible

@@ -136,7 +136,9 @@ func (c *classifier) movesFromAssumedGateway(v *verdict) dataplane.Doubt {
 		}
 	}
 	// A Gateway that is assumed only for the change's own routes cannot make up for a lost route.
-	maps.DeleteFunc(after, func(name string, isAssumed bool) bool { return isAssumed && !hasRoutesAt(c.Networks[reach.Base].Mesh, name) })
+	maps.DeleteFunc(after, func(name string, isAssumed bool) bool {
+		return isAssumed && !hasRoutesAt(c.Networks[reach.Base].Mesh, name)
+	})
 	if len(before) == 0 || len(after) == 0 {
 		return dataplane.Doubt{}
 	}
