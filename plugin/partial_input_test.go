@@ -16,13 +16,14 @@ var (
 	// localGateway is like Knative's: a second, cluster-local Service for the pods of the ingress gateway.
 	localGateway = meshtest.Object("Gateway", "edge/local", "selector: {app: ingress}",
 		"servers: [{port: {number: 8081, name: http, protocol: HTTP}, hosts: ['*']}]") +
-		meshtest.Labeled(meshtest.Object("Service", "edge/local", "selector: {app: ingress}", "ports: [{name: http2, port: 80, targetPort: 8081}]"),
-			"experimental.istio.io/disable-gateway-port-translation: 'true'")
+		meshtest.Labeled(meshtest.Object("Service", "edge/local", "selector: {app: ingress}",
+			"ports: [{name: http2, port: 80, targetPort: 8081}]"), "experimental.istio.io/disable-gateway-port-translation: 'true'")
 
 	// The picker serves its own TLS, as in the chart of the Gateway API Inference Extension.
 	pickerTLS = meshtest.Object("DestinationRule", "models/picker", "host: picker",
 		"trafficPolicy: {tls: {mode: SIMPLE, insecureSkipVerify: true}}")
-	poolWithTLSPicker = gatewayAPIObject("Gateway", "models/llm", "gatewayClassName: istio", "listeners: [{name: http, port: 80, protocol: HTTP}]") +
+	poolWithTLSPicker = gatewayAPIObject("Gateway", "models/llm", "gatewayClassName: istio",
+		"listeners: [{name: http, port: 80, protocol: HTTP}]") +
 		outageMesh{}.object("inference.networking.k8s.io/v1", "InferencePool", "models/chat", "selector: {matchLabels: {app: chat}}",
 			"targetPorts: [{number: 8000}]", "endpointPickerRef: {name: picker, port: {number: 9002}}") +
 		meshtest.Workload{Name: "models/chat", Ports: "{containerPort: 8000}"}.String() + meshtest.Workload{Name: "models/picker"}.String() +
@@ -96,7 +97,8 @@ func TestAssumedGatewayJoinsTheInput(t *testing.T) {
 	www := storefront["route.yaml"]
 	routes := www + publicRoute("shop/help", "help.example.com", "web")
 	for _, added := range []string{
-		gateway(http("www.example.com, help.example.com")), gateway(https("'shop/*.example.com'")), gateway(http("www.example.com"), https("'*'")),
+		gateway(http("www.example.com, help.example.com")), gateway(https("'shop/*.example.com'")),
+		gateway(http("www.example.com"), https("'*'")),
 	} {
 		m.expectBothWays(routes, added, passes, "")
 		m.diff(routes, www+added, breaks, "help.example.com")
@@ -116,7 +118,8 @@ func TestAssumedGatewayJoinsTheInput(t *testing.T) {
 func TestAssumedGatewayAPIGatewayJoinsTheInput(t *testing.T) {
 	m := outageMesh{t, storefront["shop.yaml"]}
 	gateway := func(class, listener string) string {
-		return gatewayAPIObject("Gateway", "edge/front", "gatewayClassName: "+class, "listeners: [{name: web, port: 8080, protocol: HTTP, "+listener+"}]")
+		return gatewayAPIObject("Gateway", "edge/front", "gatewayClassName: "+class,
+			"listeners: [{name: web, port: 8080, protocol: HTTP, "+listener+"}]")
 	}
 	const fromAll = "allowedRoutes: {namespaces: {from: All}}"
 	route := gatewayAPIRoute("shop/web", "www.example.com", "front", 80)
@@ -128,11 +131,13 @@ func TestAssumedGatewayAPIGatewayJoinsTheInput(t *testing.T) {
 }
 
 func TestAdditionalServiceOfMissingGateway(t *testing.T) {
-	public := meshtest.Object("Gateway", "edge/public", "selector: {app: ingress}", "servers: [{port: {number: 80, name: http, protocol: HTTP}, hosts: ['*']}]")
+	public := meshtest.Object("Gateway", "edge/public", "selector: {app: ingress}",
+		"servers: [{port: {number: 80, name: http, protocol: HTTP}, hosts: ['*']}]")
 	m := outageMesh{t, storefront["shop.yaml"] + public}
 	route := storefront["route.yaml"]
 	loadBalancer := func(name string, port int) string {
-		return meshtest.Object("Service", name, "type: LoadBalancer", "selector: {app: ingress}", fmt.Sprintf("ports: [{name: http, port: %d}]", port))
+		return meshtest.Object("Service", name, "type: LoadBalancer", "selector: {app: ingress}",
+			fmt.Sprintf("ports: [{name: http, port: %d}]", port))
 	}
 	for _, additional := range []string{localGateway, loadBalancer("edge/mqtt", 1883)} {
 		m.expect(passes, "", "lint", "-f", m.file(additional+route))

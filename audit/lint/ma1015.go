@@ -82,7 +82,9 @@ func (p *Pass) withoutPods(view *mesh.View, svc *mesh.Service, found selecting) 
 	var missing *missingResource // a typo shows that the workload is not elsewhere, but an equal name does not
 	if found.meant == nil {
 		found.meant = p.namesake(svc)
-		missing = missingWorkload(svc.Namespace, svc.Selector)
+		if !mistypesValue(svc.Selector, found.meant) {
+			missing = missingWorkload(svc.Namespace, svc.Selector)
+		}
 	}
 	if found.meant != nil {
 		f.Cause += didYouMean(labels.FormatLabels(found.meant))
@@ -102,6 +104,16 @@ func (p *Pass) withoutPods(view *mesh.View, svc *mesh.Service, found selecting) 
 		f.Cause += fmt.Sprintf(" %s routes to this %s.", refText(by), kind)
 		p.Report(f, touched...).missing = missingWorkload(svc.Namespace, svc.Selector)
 	}
+}
+
+// mistypesValue reports whether a selector has a typo in the value of one of some labels.
+func mistypesValue(selector, podLabels map[string]string) bool {
+	for key, value := range podLabels {
+		if selector[key] != value && snapshot.Nearly(selector[key], value) {
+			return true
+		}
+	}
+	return false
 }
 
 // onlyLacksLabels reports whether a workload has some labels of a Service's selector, and nothing that resembles the others.

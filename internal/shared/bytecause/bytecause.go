@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // ByGroup returns, for some groups, how many bytes each input adds to one of their proxies.
@@ -14,8 +15,12 @@ import (
 func ByGroup(d *result.Diff, groups []string) map[string]map[string]int64 {
 	byAudience := map[string]map[string]int64{}
 	folded := map[string][]string{} // the inputs of folded changes, by audience
-	for i := range d.Changes {
-		c := &d.Changes[i]
+	changes := d.Changes
+	if len(groups) == 1 {
+		changes = expandedChanges(d, groups[0])
+	}
+	for i := range changes {
+		c := &changes[i]
 		if byAudience[c.Audience] == nil {
 			byAudience[c.Audience] = map[string]int64{}
 		}
@@ -50,6 +55,21 @@ func ByGroup(d *result.Diff, groups []string) map[string]map[string]int64 {
 		addShares(byGroup[g.ID], foldedOfGroup[g.ID], remainder)
 	}
 	return byGroup
+}
+
+// expandedChanges returns the changes of one group, none of them folded.
+func expandedChanges(d *result.Diff, group string) []result.Change {
+	hasGroup := map[string]bool{}
+	for _, a := range d.Audiences {
+		hasGroup[a.ID] = slices.Contains(a.Groups, group)
+	}
+	var changes []result.Change
+	for i := range d.Changes {
+		if hasGroup[d.Changes[i].Audience] {
+			changes = append(changes, d.Changes[i])
+		}
+	}
+	return slices.Collect(xdslist.Expand(changes))
 }
 
 func addAll(sums, bytes map[string]int64) {
