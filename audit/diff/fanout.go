@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/shared/hidden"
 )
 
 // sent is what istiod generates for a proxy because of an event, by Istio
@@ -125,7 +126,7 @@ func (c *comparer) routing(p *pair, e *event) sent {
 			s.cds.hosts = e.hosts
 		}
 		s.eds = extent{any: true, all: !rules.PartialUpdates, hosts: applied}
-		if rules.RuleEndpointsByHost {
+		if hidden.Of(&rules).RuleEndpointsByHost {
 			s.eds.hosts = s.cds.hosts
 		}
 	case rules.PartialUpdates:

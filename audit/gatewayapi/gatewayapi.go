@@ -13,6 +13,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/hidden"
 )
 
 // Input is what istiod makes it of.
@@ -74,10 +75,15 @@ type Behaviours struct {
 	PoolPorts          bool // GWA-53: a pool's Service has HTTP ports, and the first one's cluster has the endpoints of all
 	PoolAppProtocol    bool // GWA-53: those ports have the pool's appProtocol
 	MergedPickers      bool // GWA-54: every route of a host keeps its pickers; before, only the oldest did
-	BackendPickers     bool // GWA-54: each pool of a rule has its own picker; before, the rule had that of its last backend
 	PoolServedEndpoint bool // GWA-55: the load balancer reports the endpoint that served a request
 	XBackends          bool // REG-26: XBackends are read with the alpha flag
+
+	hiddenBehaviors
 }
+
+type hiddenBehaviors = hidden.Field[struct {
+	BackendPickers bool // GWA-54: each pool of a rule has its own picker; before, the rule had that of its last backend
+}]
 
 // Output is what istiod has instead. All are in no particular order.
 type Output struct {

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/hostname"
+	"github.com/mesh-audit/mesh-audit/audit/mesh"
 )
 
 // egressHosts is the hosts list of one egress listener, by namespace (SC-7;
@@ -145,4 +146,12 @@ func (e *egressHosts) namespaces() []string {
 		}
 	}
 	return out
+}
+
+type exclusionFinder struct{ view *mesh.View }
+
+// Excludes reports whether an egress host that starts with "~" keeps a service from a listener of a namespace's proxies.
+// No import overrides such an exclusion (SC-7).
+func (f exclusionFinder) Excludes(listener *EgressListener, svc *mesh.Service, namespace string) bool {
+	return parseEgressHosts(listener.Spec.GetHosts(), namespace, f.view.Behaviours.EgressExclusions).excluded(svc.Host, svc.Namespace)
 }

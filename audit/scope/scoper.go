@@ -6,6 +6,7 @@ package scope
 
 import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/shared/hidden"
 )
 
 // Scoper computes and keeps the distinct scopes of one view. It is not safe
@@ -33,29 +34,29 @@ type Scoper struct {
 
 	briefReasons       bool
 	omitsEgressReasons bool
+
+	hiddenScoper
 }
+
+type hiddenScoper = hidden.Field[exclusionFinder]
 
 // NewScoper indexes a view for scoping; rec is told of each decision.
 func NewScoper(view *mesh.View, rec *Recorder) *Scoper {
-	return &Scoper{
+	s := &Scoper{
 		view: view, rec: rec, explains: rec.Explains(), memo: map[Key]*Scope{},
 		visible: newVisibility(view), sidecars: indexSidecars(view), virtualServices: indexVirtualServices(view),
 		rules: indexRules(view), keys: indexKeys(view), waypoints: map[*mesh.Proxy]*Scope{},
 		plains: map[plainKey]*Service{}, imports: map[importsKey]*imports{}, commons: map[source]*Common{},
 		orderDependent: map[string]bool{},
 	}
+	hidden.Of(s).view = view
+	return s
 }
 
 // Visible reports that exportTo lets a namespace see a service (VIS-3; Istio
 // PushContext.IsServiceVisible).
 func (s *Scoper) Visible(svc *mesh.Service, namespace string) bool {
 	return svc != nil && s.visible.visible(svc, namespace)
-}
-
-// Excludes reports whether an egress host that starts with "~" keeps a service from a listener of a namespace's proxies.
-// No import overrides such an exclusion (SC-7).
-func (s *Scoper) Excludes(listener *EgressListener, svc *mesh.Service, namespace string) bool {
-	return parseEgressHosts(listener.Spec.GetHosts(), namespace, s.view.Behaviours.EgressExclusions).excluded(svc.Host, svc.Namespace)
 }
 
 // VisibleServices are all services that a namespace sees, in istiod's order

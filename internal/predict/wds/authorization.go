@@ -9,6 +9,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/hidden"
 )
 
 // addAuthorizationPolicies converts the ALLOW and DENY policies without targetRefs (ZT-5).
@@ -46,7 +47,7 @@ func (b *builder) selectorPolicyNames(workload *snapshot.Meta) []string {
 	names := b.selectingPolicies.matching(workload.Namespace, workload.Labels)
 	names = append(names, b.selectingPolicies.matching(b.view.RootNamespace, workload.Labels)...)
 	// See FilterSelects in Istio pkg/kube/krt/filter.go.
-	skipsSelectors := len(workload.Labels) == 0 && !b.view.Behaviours.Ambient.UnlabeledWorkloads
+	skipsSelectors := len(workload.Labels) == 0 && !hidden.Of(&b.view.Behaviours.Ambient).UnlabeledWorkloads
 	if skipsSelectors {
 		names = slices.Concat(b.selectorPolicies[workload.Namespace], b.selectorPolicies[b.view.RootNamespace])
 	}
