@@ -139,7 +139,8 @@ func TestAdditionalServiceOfMissingGateway(t *testing.T) {
 		return meshtest.Object("Service", name, "type: LoadBalancer", "selector: {app: ingress}",
 			fmt.Sprintf("ports: [{name: http, port: %d}]", port))
 	}
-	for _, additional := range []string{localGateway, loadBalancer("edge/mqtt", 1883)} {
+	withEmptyLabel := strings.Replace(localGateway, "translation: 'true'", "translation: ''", 1) // istiod ignores the value
+	for _, additional := range []string{localGateway, withEmptyLabel, loadBalancer("edge/mqtt", 1883)} {
 		m.expect(passes, "", "lint", "-f", m.file(additional+route))
 		m.diff(additional+route, additional, breaks, "www.example.com")
 	}

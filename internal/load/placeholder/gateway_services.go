@@ -66,9 +66,9 @@ func (w gatewayWorkload) assumedPorts(gateways []gateway, services []*corev1.Ser
 
 // exposes reports whether a Service leads to the listener of a Gateway's port (Istio pilot/pkg/model/gateway.go).
 func exposes(service *corev1.Service, port int32) bool {
-	translates := service.Labels[noTranslationLabel] == ""
+	_, isUntranslated := service.Labels[noTranslationLabel] // whatever its value
 	return slices.ContainsFunc(service.Spec.Ports, func(p corev1.ServicePort) bool {
-		return cmp.Or(p.TargetPort.IntVal, p.Port) == port || translates && p.Port == port
+		return cmp.Or(p.TargetPort.IntVal, p.Port) == port || !isUntranslated && p.Port == port
 	})
 }
 
