@@ -43,9 +43,9 @@ func istiodWithPools(clusterDomain string) string {
 }
 
 // renderedInstallation replaces the IstioOperator of an example cluster with the manifests of istiod's chart.
-func renderedInstallation(cluster, network string) manifestEdit {
+func renderedInstallation(cluster, network string, arguments ...string) manifestEdit {
 	return allEdits(withoutObject("kind: IstioOperator"), withObjects(
-		istiodWith("", "{name: CLUSTER_ID, value: "+cluster+"}, {name: PILOT_ENABLE_AMBIENT, value: 'true'}, "+
+		istiodWith(strings.Join(arguments, ", "), "{name: CLUSTER_ID, value: "+cluster+"}, {name: PILOT_ENABLE_AMBIENT, value: 'true'}, "+
 			"{name: AMBIENT_ENABLE_MULTI_NETWORK, value: 'true'}"),
 		meshtest.MeshConfig(`serviceScopeConfigs: [{scope: GLOBAL, servicesSelector: {matchLabels: {istio.io/global: "true"}}}]`),
 		fmt.Sprintf("---\napiVersion: v1\nkind: ConfigMap\nmetadata: {namespace: istio-system, name: istio-sidecar-injector}\n"+
@@ -193,13 +193,16 @@ func TestShortNamesWithAnotherClusterDomain(t *testing.T) {
 	m.expectBothWays("", client, passes, "")
 }
 
+func withZtunnelIn(cluster string) manifestEdit {
+	return withObjects(outageMesh{}.object("apps/v1", "DaemonSet", "istio-system/ztunnel", "selector: {matchLabels: {app: ztunnel}}",
+		"template: {metadata: {labels: {app: ztunnel}}, spec: {serviceAccountName: ztunnel, containers: [{name: istio-proxy, "+
+			"image: 'ztunnel:1.31.0', args: [proxy, ztunnel], env: [{name: ISTIO_META_CLUSTER_ID, value: "+cluster+"}]}]}}"))
+}
+
 // istiod authenticates ztunnel's token in the cluster that ztunnel names (security/pkg/server/ca/authenticate/kubeauth).
 func TestZtunnelClusterNameWithRemote(t *testing.T) {
 	claims := func(cluster string) string {
-		return exampleCluster(t, "west", renderedInstallation("west", "west-network"), withObjects(
-			outageMesh{}.object("apps/v1", "DaemonSet", "istio-system/ztunnel", "selector: {matchLabels: {app: ztunnel}}",
-				"template: {metadata: {labels: {app: ztunnel}}, spec: {serviceAccountName: ztunnel, containers: [{name: istio-proxy, "+
-					"image: 'ztunnel:1.31.0', args: [proxy, ztunnel], env: [{name: ISTIO_META_CLUSTER_ID, value: "+cluster+"}]}]}}")))
+		return exampleCluster(t, "west", renderedInstallation("west", "west-network"), withZtunnelIn(cluster))
 	}
 	remote := "--remote=east=" + exampleCluster(t, "east")
 	for _, c := range []struct {
@@ -209,6 +212,19 @@ func TestZtunnelClusterNameWithRemote(t *testing.T) {
 		status, _, text := diffClusters(t, claims(c.before), claims(c.after), remote)
 		if status != c.want {
 			t.Errorf("from %s to %s: exit code %d, want %d\n%s", c.before, c.after, status, c.want, text)
+		}
+	}
+}
+
+// istiod accepts a name if --clusterAliases maps exactly that name to its own cluster ID (getKubeClient in kubeauth).
+func TestZtunnelClusterAlias(t *testing.T) {
+	installation := renderedInstallation("west", "west-network",
+		"'--clusterAliases=northwest=west,next=west2'", "--clusterAliases", "old=west")
+	base := exampleCluster(t, "west", installation, withZtunnelIn("west"))
+	for name, want := range map[string]int{"northwest": passes, "old": passes, "thwest": breaks, "next": breaks} {
+		status, _, text := diffClusters(t, base, exampleCluster(t, "west", installation, withZtunnelIn(name)))
+		if status != want {
+			t.Errorf("ztunnel in cluster %s: exit code %d, want %d\n%s", name, status, want, text)
 		}
 	}
 }

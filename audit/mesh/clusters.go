@@ -8,6 +8,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/hidden"
 )
 
 // defaultCluster is the cluster ID of an installation that sets none.
@@ -138,19 +139,15 @@ func (m *Mesh) addViews(primary *Cluster, g *gaps) {
 
 // joinClusters sets the view's config cluster and the aliases of cluster IDs (MC-10).
 func (v *View) joinClusters(home *Cluster, all []*Cluster, g *gaps) {
-	v.Home, v.Clusters, v.clusterAliases = home, all, map[string]string{}
-	if v.Istiod != nil {
-		for pair := range strings.SplitSeq(argument(v.Istiod.Args, "--clusterAliases"), ",") {
-			if alias, id, ok := strings.Cut(pair, "="); ok {
-				v.clusterAliases[alias] = id
-			}
-		}
-	}
+	v.Home = home
+	v.Clusters = all
+	aliases := clusterAliasesOf(v.Istiod)
+	hidden.Of(v).ClusterAliases = aliases
 	if !v.Multicluster() || v.Cluster == home.Name {
 		return
 	}
 	if v.Istiod != nil && valuesOf(v.Istiod.Env)["CLUSTER_ID"] == v.Cluster {
-		v.clusterAliases[v.Cluster] = home.Name
+		aliases[v.Cluster] = home.Name
 		g.add(result.Gap{Kind: result.Assumed, Object: v.Istiod.Ref(), All: true,
 			Text: "istiod in cluster " + home.Name + " has CLUSTER_ID " + v.Cluster + ". The prediction uses the ID " + home.Name +
 				" instead. If you use --remote NAME=SOURCE, set NAME to the Istio cluster ID"})
@@ -158,9 +155,25 @@ func (v *View) joinClusters(home *Cluster, all []*Cluster, g *gaps) {
 	v.Cluster = home.Name
 }
 
+// clusterAliasesOf merges all occurrences of --clusterAliases, as pflag's StringToString does. The istiod can be nil.
+func clusterAliasesOf(istiod *snapshot.Istiod) map[string]string {
+	aliases := map[string]string{}
+	if istiod == nil {
+		return aliases
+	}
+	for _, list := range arguments(istiod.Args, "--clusterAliases") {
+		for pair := range strings.SplitSeq(list, ",") {
+			if alias, id, ok := strings.Cut(pair, "="); ok {
+				aliases[alias] = id
+			}
+		}
+	}
+	return aliases
+}
+
 // clusterID resolves the cluster ID that a proxy reports.
 func (v *View) clusterID(reported string) string {
-	return cmp.Or(v.clusterAliases[reported], reported, v.Cluster)
+	return cmp.Or(hidden.Of(v).ClusterAliases[reported], reported, v.Cluster)
 }
 
 // ViewsOf returns the views that serve a cluster's proxies: its own if it is a primary, otherwise those of the first primary.

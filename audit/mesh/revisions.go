@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"cmp"
 	"sort"
 	"strings"
 
@@ -204,15 +205,20 @@ func istiodVersion(snap *snapshot.Snapshot, istiod *snapshot.Istiod) (v Version,
 
 // argument is the value of "--name value" or "--name=value"; "" if absent.
 func argument(args []string, name string) string {
+	return cmp.Or(arguments(args, name)...)
+}
+
+// arguments returns the values of all occurrences of a flag.
+func arguments(args []string, name string) (values []string) {
 	for i, arg := range args {
 		if value, found := strings.CutPrefix(arg, name+"="); found {
-			return value
+			values = append(values, value)
 		}
 		if arg == name && i+1 < len(args) {
-			return args[i+1]
+			values = append(values, args[i+1])
 		}
 	}
-	return ""
+	return values
 }
 
 // setTags gives each view the tags that lead to it, sorted.

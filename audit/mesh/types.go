@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/gatewayapi"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/shared/hidden"
 )
 
 // Mesh is the whole mesh: one View for each primary cluster and istiod revision.
@@ -49,11 +50,11 @@ type View struct {
 	Home     *Cluster   // the config cluster, or the cluster that In selected
 	Clusters []*Cluster // as in Mesh
 
-	registries     []*View // one for each cluster, in istiod's order; nil if there is only one cluster
-	remote         bool    // this is the registry of a cluster other than the config cluster
-	trustDomain    string  // of such a cluster's pods; empty: istiod's own
-	clusterAliases map[string]string
-	versionTests   *versionTests
+	registries   []*View // one for each cluster, in istiod's order; nil if there is only one cluster
+	remote       bool    // this is the registry of a cluster other than the config cluster
+	trustDomain  string  // of such a cluster's pods; empty: istiod's own
+	versionTests *versionTests
+	hiddenView
 
 	Namespaces map[string]*snapshot.Namespace // all, selected or not
 	Nodes      map[string]*snapshot.Node
@@ -87,6 +88,10 @@ type View struct {
 	foreignListeners []foreignListener
 	poolGateways     []string // see Proxy.RoutesToPool
 }
+
+type hiddenView = hidden.Field[struct {
+	ClusterAliases map[string]string // the cluster ID for each other name that a proxy can report
+}]
 
 // VirtualService is a VirtualService whose hosts, gateways and destinations
 // are full names and whose delegates are merged in.

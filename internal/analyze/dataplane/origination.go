@@ -11,7 +11,7 @@ import (
 // originationProblem returns why TLS that a proxy originates is unlikely to succeed, or "". Certificates are not in the
 // input, so only settings that no ordinary certificate satisfies are reported.
 func originationProblem(f *Flow) Reason {
-	if f.Origin == nil || f.Endpoint.TLS == nil || calls.OfMesh(f.Endpoint.TLS) || len(f.TLS) == 0 {
+	if !f.originatesApplicationTLS() || len(f.TLS) == 0 {
 		return ""
 	}
 	const httpPort = 80
