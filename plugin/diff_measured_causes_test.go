@@ -176,3 +176,18 @@ func TestInferredCausesAreProbable(t *testing.T) {
 	largeFilter := storeEdit{outboundFilter.resource, strings.Replace(outboundFilter.spec, "-- ", "-- "+strings.Repeat("x", 20_000), 1)}
 	expectText(t, storeText(t, base, withHosts(8).with(largeFilter), "--fail-on", "lost"), `\) because of EnvoyFilter store/outbound`)
 }
+
+// With nine edits, a search confirms only the main cause of the largest growth. The cause in another namespace is inferred.
+func TestOtherCausesOfGrowthAreProbable(t *testing.T) {
+	filter := func(namespace string, bytes int) storeEdit {
+		spec := strings.Replace(outboundFilter.spec, "-- ", "-- "+strings.Repeat("x", bytes), 1)
+		return storeEdit{"EnvoyFilter " + namespace + "/outbound", spec}
+	}
+	base := newStore()
+	head := base.with(filter("store", 40_000), filter("billing", 20_000))
+	expectText(t, storeText(t, base, head, "--fail-on", "lost"), `because of EnvoyFilter store/outbound and 1 other change`)
+	for i := range 7 {
+		head = head.with(storeEdit{fmt.Sprint("Telemetry store/unused", i), idleTelemetry.spec})
+	}
+	expectText(t, storeText(t, base, head, "--fail-on", "lost"), `because of EnvoyFilter store/outbound and probably \d+ other change`)
+}

@@ -91,6 +91,7 @@ func TestOutageRemovesEndpointsOfZtunnel(t *testing.T) {
 		text       string
 	}{
 		{"payment", "west", breaks, "no ready endpoints"},
+		{"payment", "west", breaks, "pods match the selector, but"},
 		{"payment", "east", passes, "in:     cluster west\n"},
 		{"cart", "west", passes, "in:     cluster east\n"},
 		{"cart", "east", passes, "in:     cluster west\n"},
