@@ -49,7 +49,7 @@ func NewScoper(view *mesh.View, rec *Recorder) *Scoper {
 		plains: map[plainKey]*Service{}, imports: map[importsKey]*imports{}, commons: map[source]*Common{},
 		orderDependent: map[string]bool{},
 	}
-	hidden.Of(s).view = view
+	*hidden.Of(s) = exclusionFinder{view}
 	return s
 }
 
