@@ -8,7 +8,6 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/shared/bytecause"
-	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // A large change of a proxy's configuration reaches both limits.
@@ -55,23 +54,13 @@ func (c *comparer) largeChange(direction int64) *result.SizeChange {
 // bytesByHost adds up the changes of one group. It omits what policies change, and the services that a Sidecar starts
 // or stops importing, because those services are not the cause.
 func (c *comparer) bytesByHost(group string) map[string]int64 {
-	audiences := map[string]bool{}
-	for _, a := range c.out.Audiences {
-		audiences[a.ID] = slices.Contains(a.Groups, group)
-	}
-	var changes []result.Change
-	for i := range c.out.Changes {
-		if audiences[c.out.Changes[i].Audience] {
-			changes = append(changes, c.out.Changes[i])
-		}
-	}
 	byHost := map[string]int64{}
 	isSidecarEdit := func(id string) bool { return isSidecar(c.out.Inputs[c.inputs.index[id]]) }
 	isPolicyEdit := func(id string) bool {
 		return !isSidecarEdit(id) && slices.Contains(namespaced, c.out.Inputs[c.inputs.index[id]].Ref().Kind)
 	}
 	isImportEdited := map[string]bool{}
-	for change := range xdslist.Expand(changes) {
+	for _, change := range bytecause.ChangesOf(c.out, group) {
 		if change.Type == "cds" && slices.ContainsFunc(change.Inputs, isSidecarEdit) {
 			isImportEdited[change.Service] = true
 		}

@@ -17,7 +17,7 @@ func ByGroup(d *result.Diff, groups []string) map[string]map[string]int64 {
 	folded := map[string][]string{} // the inputs of folded changes, by audience
 	changes := d.Changes
 	if len(groups) == 1 {
-		changes = expandedChanges(d, groups[0])
+		changes = ChangesOf(d, groups[0])
 	}
 	for i := range changes {
 		c := &changes[i]
@@ -57,8 +57,8 @@ func ByGroup(d *result.Diff, groups []string) map[string]map[string]int64 {
 	return byGroup
 }
 
-// expandedChanges returns the changes of one group, none of them folded.
-func expandedChanges(d *result.Diff, group string) []result.Change {
+// ChangesOf returns the changes of one group, none of them folded.
+func ChangesOf(d *result.Diff, group string) []result.Change {
 	hasGroup := map[string]bool{}
 	for _, a := range d.Audiences {
 		hasGroup[a.ID] = slices.Contains(a.Groups, group)
