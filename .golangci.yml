@@ -61,9 +61,6 @@ linters:
       # These test tables predate the line limit. Rewording a message changes their lines.
       - path: ^(plugin/diff_(admitted|around|callers|conditions|gateways|meaning|others|successors)|audit/mesh/refused)_test\.go
         linters: [lll]
-      # The linter misses the use of an embedded hidden.Field, because hidden.Of reaches it through a generic interface.
-      - {linters: [unused], text: '^(field|type) hidden[A-Z]\w* is unused'}
-      - {path: ^internal/shared/hidden/hidden\.go, linters: [unused]}
       # Only the conformance module may import istiod's generator.
       - {path: ^conformance/, linters: [depguard], text: istio\.io/istio}
 issues:

@@ -22,11 +22,9 @@ type Options struct {
 	Brief bool
 	// Parts keeps those parts with Brief.
 	Parts bool
-	// SharedParts stores the virtual hosts of sidecars in Resource.SharedParts instead of Resource.Parts. Without it, memory
-	// grows with the product of namespaces and services. JSON omits that field, so the audit must not be saved.
-	SharedParts bool
-	// SharedRoutes is like SharedParts, but namespaces also share the list of virtual hosts and the Message. Each has its own
-	// short names in Resource.Overrides. Without it, time grows with the product of namespaces and services.
+	// SharedRoutes stores the virtual hosts of sidecars in Resource.SharedParts instead of Resource.Parts. Namespaces share that list
+	// and the Message, and each has its own short names in Resource.Overrides. Without it, time and memory grow with the product of
+	// namespaces and services. JSON omits those fields, so the audit must not be saved.
 	SharedRoutes bool
 	// BriefReasons does not distinguish the clients in a DestinationRule's own namespace from others that get the same rule.
 	// That is faster if many namespaces have DestinationRules.

@@ -123,9 +123,6 @@ func (p *batch) prepare(view *mesh.View, o *Options) {
 		p.builder.RetainMessages()
 		p.builder.UsePool(o.pool)
 	}
-	if o.SharedParts {
-		p.builder.ShareParts()
-	}
 	if o.SharedRoutes {
 		p.builder.ShareRoutes()
 	}

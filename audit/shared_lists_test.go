@@ -9,7 +9,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/dev/bigmesh"
-	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
 )
 
 // faultyMesh has no Sidecars, so its namespaces share most of their configuration. Some of its VirtualServices are shadowed.
@@ -64,38 +63,6 @@ func TestCompareIgnoresWhetherListsAreShared(t *testing.T) {
 		}
 		if want := audit.Compare(base, head, "base", "head"); len(want.Changes) == 0 || !reflect.DeepEqual(got, want) {
 			t.Errorf("seed %d: got %+v, want %+v", seed, got.Changes, want.Changes)
-		}
-	}
-}
-
-func TestSharedPartsAreCompleteAndStoredOnce(t *testing.T) {
-	for seed := range uint64(3) {
-		snap := faultyMesh(seed)
-		want := detailed(t, snap, "")
-		got, err := audit.Run(snap, audit.Options{Details: true, SharedParts: true})
-		if err != nil {
-			t.Fatal(err)
-		}
-		stored := map[result.Digest]*result.Part{}
-		listed := 0
-		for i := range want.Scopes {
-			for j, r := range got.Scopes[i].Resources.RDS {
-				plain := want.Scopes[i].Resources.RDS[j]
-				if plain.SharedParts != nil || !reflect.DeepEqual(xdslist.PartValues(r), plain.Parts) {
-					t.Errorf("seed %d: route configuration %s of scope %d has other parts", seed, r.Name, i)
-				}
-				for _, part := range r.SharedParts {
-					if first := stored[part.Digest]; first != nil && first != part && part.Service != "" {
-						t.Errorf("seed %d: virtual host %s is stored twice", seed, part.Name)
-					}
-					stored[part.Digest] = part
-					listed++
-				}
-			}
-		}
-		// Five namespaces list each host. It has one form for its own namespace and one for the others.
-		if listed < 2*len(stored) || listed == 0 {
-			t.Errorf("seed %d: %d virtual hosts are stored for %d entries", seed, len(stored), listed)
 		}
 	}
 }

@@ -109,12 +109,10 @@ func TestNamespacesOverrideOneListOfVirtualHosts(t *testing.T) {
 			if !reflect.DeepEqual(shared.Audit.Services, plain.Audit.Services) || !slices.Equal(shared.Audit.Remainder, plain.Audit.Remainder) {
 				t.Errorf("got the services %+v, want %+v", shared.Audit.Services, plain.Audit.Services)
 			}
-			for _, expanded := range []*audit.Computation{plain, compute(t, snap, audit.Options{SharedParts: true})} {
-				checkRoutes(t, expanded)
-				for _, s := range expanded.Audit.Scopes {
-					if len(s.Resources.RDS[0].Overrides) > 0 {
-						t.Errorf("scope %s has overrides without SharedRoutes", s.ID)
-					}
+			checkRoutes(t, plain)
+			for _, s := range plain.Audit.Scopes {
+				if len(s.Resources.RDS[0].Overrides) > 0 {
+					t.Errorf("scope %s has overrides without SharedRoutes", s.ID)
 				}
 			}
 		})
@@ -124,7 +122,7 @@ func TestNamespacesOverrideOneListOfVirtualHosts(t *testing.T) {
 func TestEditedRouteKeepsTheListShared(t *testing.T) {
 	other := strings.Replace(webRoute("timeout: 1s"), "namespace: a", "namespace: b", 1) // moves down in the head
 	snaps := meshtest.Load(t, threeNamespaces()+webRoute("timeout: 1s")+other, threeNamespaces()+webRoute("timeout: 20s")+"\n\n"+other)
-	for _, o := range []audit.Options{{SharedRoutes: true}, {SharedParts: true}, {}} {
+	for _, o := range []audit.Options{{SharedRoutes: true}, {}} {
 		base := compute(t, snaps[0], o)
 		head, err := base.Change(snaps[1], nil)
 		if err != nil {

@@ -162,7 +162,7 @@ func (f *testFlags) run(ctx context.Context, g *global, files []string) error {
 		return unreadError(fmt.Errorf("cannot write the report: %w", err))
 	}
 	if f.output == "junit" || f.output == "github" { // they go elsewhere, or have ten annotations at the most
-		if err := report.Test(g.streams.ErrOut, out, g.width()); err != nil {
+		if err := report.TestText(g.streams.ErrOut, out, report.ScopeOptions{Width: g.width()}); err != nil {
 			return unreadError(err)
 		}
 	}

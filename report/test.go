@@ -11,11 +11,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
 )
 
-// Test is TestText without color.
-func Test(out io.Writer, t *result.TestReport, width int) error {
-	return TestText(out, t, ScopeOptions{Width: width})
-}
-
 // TestText writes the tests that failed or need attention, and a closing count. With o.All it
 // also lists the tests that passed.
 func TestText(out io.Writer, t *result.TestReport, o ScopeOptions) error {

@@ -127,31 +127,6 @@ func (w *witnesses) having(c Call, terms []term, m *manager) []Call {
 	return s.settle(slices.DeleteFunc(terms, func(t term) bool { return t.of == ofClaim }))
 }
 
-// TellApart has a text for each identity (URI SAN) that is equal for those which the
-// policies of the proxy's listeners do not tell apart.
-func (p *Proxy) TellApart(identities []string) []string {
-	matchers := p.principals()
-	out := make([]string, len(identities))
-	for i, identity := range identities {
-		text := make([]byte, len(matchers))
-		for j, m := range matchers {
-			text[j] = '0' + byte(p.text(m, identity))
-		}
-		out[i] = string(text)
-	}
-	return out
-}
-
-// Named are the identities (URI SAN) that policies of the proxy's listeners name in full.
-func (p *Proxy) Named() (names []string) {
-	for _, m := range p.principals() {
-		if name := m.GetExact(); name != "" && !slices.Contains(names, name) {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
 // principals are the names that policies have for callers.
 func (p *Proxy) principals() (out []*nameMatcher) {
 	p.eachPrincipal(func(id *rbacv3.Principal) {

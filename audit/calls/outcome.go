@@ -121,16 +121,6 @@ func (w Walk) Worst() Branch {
 	return worst
 }
 
-// Outcomes are the shares of the different outcomes: what of two walks is to be
-// compared where only the callers' side counts.
-func (w Walk) Outcomes() map[Outcome]float64 {
-	out := make(map[Outcome]float64, len(w))
-	for _, b := range w {
-		out[b.Outcome] += b.Share
-	}
-	return out
-}
-
 // At is the branch's step of a stage, the last if there are several; nil: it did
 // not come so far.
 func (b *Branch) At(stage Stage) *Step {

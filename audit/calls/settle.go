@@ -173,15 +173,6 @@ func (c *Call) set(a attribute, value any) {
 
 const forwardedFor = "X-Forwarded-For"
 
-// For is a call that a proxy passes on for a client.
-func (c Call) For(client netip.Addr) Call {
-	if c.Header = c.Header.Clone(); c.Header == nil {
-		c.Header = http.Header{}
-	}
-	c.Header.Set(forwardedFor, client.String())
-	return c
-}
-
 // perHop are the headers that proxies add or change on the way of every request.
 var perHop = []string{"X-Forwarded-Client-Cert", "X-Request-Id", "X-Envoy-Attempt-Count", "X-Envoy-Original-Path", "X-Envoy-Original-Host"}
 
@@ -204,14 +195,6 @@ func (c *Call) CameFrom() netip.Addr {
 		return c.Source.Addr()
 	}
 	return list[len(list)-1]
-}
-
-// ComeFrom makes a call one of the client for whom a proxy passes on another one.
-func (c *Call) ComeFrom(other *Call) {
-	if other.Header.Get(forwardedFor) != "" {
-		c.Header.Del(forwardedFor)
-		c.Source = netip.AddrPortFrom(other.CameFrom(), c.Source.Port())
-	}
 }
 
 // From is the same call of a client with another address.

@@ -39,15 +39,11 @@ func every(string) bool { return true }
 // Witnesses are calls that the proxy's matchers tell apart: infinitely many calls
 // fall into classes, and each class that a matcher makes by itself has one here. To
 // compare two proxies, follow the witnesses of both through both.
-//
-// Deprecated: Use package fates, which follows requests through the whole mesh.
 func (p *Proxy) Witnesses() iter.Seq[Call] {
 	return p.WitnessesOf(About{Listener: every, VirtualHost: func(string, string) bool { return true }})
 }
 
 // WitnessesOf are those of the witnesses that a change may touch.
-//
-// Deprecated: Use package fates, which follows requests through the whole mesh.
 func (p *Proxy) WitnessesOf(about About) iter.Seq[Call] {
 	return func(yield func(Call) bool) {
 		w := &witnesses{proxy: p, about: about, seen: map[*table]bool{}, yield: yield}

@@ -35,18 +35,6 @@ type Other struct {
 	Asked bool           // for by the user: it is told whether it helps or not
 }
 
-// SidecarForEach is the mesh of Scoped as one of the Others; many is as in Other.
-//
-// Deprecated: see Scoped.
-func SidecarForEach(a *result.Audit, many map[string]int, sidecars int) Other {
-	return Other{
-		Audit: a, Many: many,
-		Text: "Add a Sidecar to " + counted(sidecars, "namespace") + `, importing "./*" and istiod's namespace`,
-		Needs: "The Sidecars must also import any other hosts that the workloads need, which reduces the savings. " +
-			"To generate complete Sidecars, use the suggest command",
-	}
-}
-
 // Estimate answers for each revision, first for the one whose pods come nearest to their memory.
 func Estimate(q Question) *result.Capacity {
 	out := &result.Capacity{

@@ -76,8 +76,7 @@ func (f *Finder) Denied(p *mesh.Proxy, b *calls.Branch) (out []result.Cause, dec
 		svc = f.Service(p, envoy.ParseClusterName(chain.Name).Host)
 	}
 	for _, policy := range p.View.Policies.AuthorizationPolicies {
-		dryRun, _ := strconv.ParseBool(policy.Annotations["istio.io/dry-run"])
-		if dryRun || named[policy.Ref()] || policy.Spec.GetAction() != security.AuthorizationPolicy_ALLOW || !selectsFor(policy, p, svc) {
+		if policy.IsDryRun() || named[policy.Ref()] || policy.Spec.GetAction() != security.AuthorizationPolicy_ALLOW || !selectsFor(policy, p, svc) {
 			continue
 		}
 		c := result.Cause{Object: policy.Ref(), Field: "spec.rules", Text: "no rule of this ALLOW policy matches"}

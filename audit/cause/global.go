@@ -6,7 +6,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/shared/hidden"
 )
 
 // notShared explains why ambient mode withholds the endpoints of a Service in other clusters from a proxy (AMC-3 to AMC-9).
@@ -51,7 +50,7 @@ func (f *Finder) notSharedBy(p *mesh.Proxy, own *mesh.Service, remote *mesh.View
 	case p.Kind == mesh.SidecarProxy && !isZtunnel:
 		c = result.Cause{Object: own.Ref, Text: "the pods are in network " + network + ". A sidecar reaches another network only through " +
 			"a gateway for Istio mutual TLS (port 15443), and only pods with a sidecar"}
-	case p.Kind == mesh.RouterProxy && hidden.Of(&view.Behaviours).GatewaysByProtocol && !hasAmbientPods: // the gateway does not use HBONE
+	case p.Kind == mesh.RouterProxy && view.Behaviours.GatewaysByProtocol && !hasAmbientPods: // the gateway does not use HBONE
 		return c, false
 	case p.IsIngress() && !view.Flags.IngressMultiNetwork:
 		c = istiodVariable(view, "AMBIENT_ENABLE_MULTI_NETWORK_INGRESS", network)

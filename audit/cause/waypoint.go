@@ -86,7 +86,7 @@ func (f *Finder) unusableWaypoint(gateway *mesh.Proxy, svc *mesh.Service) []resu
 // name the rule only if it has a traffic policy.
 func (f *Finder) waypointRule(p *mesh.Proxy, svc *mesh.Service) result.Ref {
 	if p.Kind == mesh.WaypointProxy {
-		if rule := f.Scope(p).InboundDestinationRule(svc, p); rule != nil && len(rule.From) > 0 {
+		if rule := f.Scope(p).InboundDestinationRule(svc); rule != nil && len(rule.From) > 0 {
 			return rule.From[0].Ref()
 		}
 	}

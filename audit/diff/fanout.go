@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/hidden"
 )
 
 // sent is what istiod generates for a proxy because of an event, by Istio
@@ -126,7 +125,7 @@ func (c *comparer) routing(p *pair, e *event) sent {
 			s.cds.hosts = e.hosts
 		}
 		s.eds = extent{any: true, all: !rules.PartialUpdates, hosts: applied}
-		if hidden.Of(&rules).RuleEndpointsByHost {
+		if rules.RuleEndpointsByHost {
 			s.eds.hosts = s.cds.hosts
 		}
 	case rules.PartialUpdates:

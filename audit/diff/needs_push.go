@@ -12,7 +12,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/model/portprotocol"
-	"github.com/mesh-audit/mesh-audit/internal/shared/hidden"
 )
 
 // comparedKinds are the kinds whose updates istiod compares with the previous version before it pushes.
@@ -115,7 +114,7 @@ func (c *comparer) ignoresMetadata(in *result.Input) bool {
 	if slices.ContainsFunc(in.Fields, func(f result.FieldChange) bool { return isIstioKey(f.Path) }) {
 		return false
 	}
-	comparesValues := c.everyIstiod(func(rules pushRules) bool { return hidden.Of(&rules).ComparesIstioMetadata })
+	comparesValues := c.everyIstiod(func(rules pushRules) bool { return rules.ComparesIstioMetadata })
 	for _, s := range []*side{c.base, c.head} {
 		fields, known := s.pushFields(objectOf(in.Ref()))
 		keys := slices.AppendSeq(slices.Collect(maps.Keys(fields.Labels)), maps.Keys(fields.Annotations))

@@ -7,7 +7,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/shared/hidden"
 )
 
 // pushRules are the version differences and feature flags that affect an istiod's pushes.
@@ -30,9 +29,9 @@ func (r pushRules) reads(e *event) bool {
 // scopesGateways reports whether istiod checks a gateway's dependencies before it pushes a kind.
 func (r pushRules) scopesGateways(kind string) bool {
 	if kind == "VirtualService" {
-		return hidden.Of(&r).ScopedGatewayRoutes
+		return r.ScopedGatewayRoutes
 	}
-	return hidden.Of(&r).ScopedGateways
+	return r.ScopedGateways
 }
 
 // everyIstiod reports whether a condition holds for all control planes of the head.

@@ -70,15 +70,6 @@ func (on Digests) Listener(l *listenerv3.Listener) result.Digest {
 	return on.Of(l)
 }
 
-// ChainContent digests a filter chain without the values that differ between the proxies of a scope:
-// tracing tags, and the operations of inline routes, which it returns.
-func (on Digests) ChainContent(fc *listenerv3.FilterChain) (content result.Digest, operations []string) {
-	if !on {
-		return 0, nil
-	}
-	return on.chainContent(fc, ConnectionManagers(fc))
-}
-
 // ConnectionManagers decodes the filters of a chain. The result has nil for filters of other types.
 func ConnectionManagers(fc *listenerv3.FilterChain) []*hcmv3.HttpConnectionManager {
 	managers := make([]*hcmv3.HttpConnectionManager, len(fc.GetFilters()))

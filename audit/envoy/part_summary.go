@@ -24,14 +24,6 @@ const (
 	failsDeniedL4 = "connection closed (RBAC: access denied)"
 )
 
-// ChainFailures returns result.Part.Fails for a filter chain whose RBAC filter denies every request.
-func (on Digests) ChainFailures(fc *listenerv3.FilterChain) []string {
-	if !on {
-		return nil
-	}
-	return chainFailures(fc, ConnectionManagers(fc))
-}
-
 func chainFailures(fc *listenerv3.FilterChain, managers []*hcmv3.HttpConnectionManager) []string {
 	for i, f := range fc.GetFilters() {
 		rules := &tcprbacv3.RBAC{}

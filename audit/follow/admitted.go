@@ -1,7 +1,6 @@
 package follow
 
 import (
-	"cmp"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -118,24 +117,5 @@ func carried(call calls.Call, was, is *calls.Call) calls.Call {
 			delete(call.Header, name)
 		}
 	}
-	return call
-}
-
-// Like is a call with the method, headers and client of another one, and its path unless the own is
-// to be kept.
-func Like(call calls.Call, other *calls.Call, keepPath bool) calls.Call {
-	call.Method = cmp.Or(other.Method, call.Method)
-	if !keepPath {
-		call.Path = cmp.Or(other.Path, call.Path)
-	}
-	own := call.Header.Clone()
-	if own == nil {
-		own = http.Header{}
-	}
-	for name, values := range other.Header {
-		own[name] = values
-	}
-	call.Header = own
-	call.ComeFrom(other)
 	return call
 }

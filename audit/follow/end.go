@@ -64,14 +64,6 @@ func Worst(ends []End) End {
 	})
 }
 
-// AsSeen removes what only a proxy would report from the outcome for a client without one.
-func AsSeen(o calls.Outcome) calls.Outcome {
-	if o.Flag != "" {
-		o.Flag, o.Status = "", 0
-	}
-	return o
-}
-
 // Values of Outcome.Details for results that do not come from Envoy. They are identifiers that
 // programs compare, so they never change. Messages for users are in End.Path.
 const (

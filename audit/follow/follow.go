@@ -59,11 +59,8 @@ func (f *Follower) Trace(r dataplane.Request) ([]End, error) {
 }
 
 // Call traces a connection that starts at a proxy. The shares of the results add up to 1.
-func (f *Follower) Call(p *mesh.Proxy, call calls.Call) ([]End, error) { return f.CallAs("", p, call) }
-
-// CallAs is like Call, for a proxy with another identity. An empty identity means its own.
-func (f *Follower) CallAs(identity string, p *mesh.Proxy, call calls.Call) ([]End, error) {
-	return endsOf(f.network.TraceCall(p, identity, call)), nil
+func (f *Follower) Call(p *mesh.Proxy, call calls.Call) ([]End, error) {
+	return endsOf(f.network.TraceCall(p, "", call)), nil
 }
 
 // Engine predicts the complete configuration of a proxy, with the reason for each resource. This is

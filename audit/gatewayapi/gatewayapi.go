@@ -13,7 +13,6 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/shared/hidden"
 )
 
 // Input is what istiod makes it of.
@@ -78,12 +77,8 @@ type Behaviours struct {
 	PoolServedEndpoint bool // GWA-55: the load balancer reports the endpoint that served a request
 	XBackends          bool // REG-26: XBackends are read with the alpha flag
 
-	hiddenBehaviors
-}
-
-type hiddenBehaviors = hidden.Field[struct {
 	BackendPickers bool // GWA-54: each pool of a rule has its own picker; before, the rule had that of its last backend
-}]
+}
 
 // Output is what istiod has instead. All are in no particular order.
 type Output struct {

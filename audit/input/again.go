@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/load"
-	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
@@ -35,45 +34,6 @@ func (c *comparison) listTrials(head *Mesh) {
 	if c.Rendering.Trials = trials; len(trials) > 0 && trials[0].Assumes == render.WithValues {
 		c.trialCache = c.cache
 	}
-}
-
-// Trial repeats the last comparison with another assumption about whether some files are deployed.
-type Trial struct {
-	Files []string // empty if there is nothing to try
-	Read  func(context.Context) (base, head *Mesh, err error)
-}
-
-// DeploymentTrials returns two comparisons without paths that might not be deployed, and that can hide a failure.
-// The first omits unconfirmed paths from both meshes. A policy can hide only a change to proxy configuration, so proxiesChange
-// tells whether such paths count. The second omits from the base the paths that the change starts to deploy.
-func (s *Sides) DeploymentTrials(proxiesChange bool) (unconfirmed, adopted Trial) {
-	unconfirmed.Read, adopted.Read = s.Read, s.Read
-	for _, t := range s.Rendering.Trials {
-		if t.Assumes == render.WithoutAdopted {
-			adopted = s.trial(t)
-		} else if t.Assumes == render.WithoutOverlays || t.Assumes == render.WithoutUnconfirmed && proxiesChange {
-			unconfirmed = s.trial(t)
-		}
-	}
-	return unconfirmed, adopted
-}
-
-// ValuesTrials returns the ways in which the changed charts that no release refers to might be deployed with values files.
-// Together, the trials show the effect of the edits whose gaps match awaitsTrials.
-func (s *Sides) ValuesTrials() (trials []Trial, awaitsTrials func(result.Gap) bool) {
-	var last render.Trial
-	for _, t := range s.Rendering.Trials {
-		if t.Assumes == render.WithValues {
-			trials, last = append(trials, s.trial(t)), t
-		}
-	}
-	return trials, last.Resolves
-}
-
-func (s *Sides) trial(t render.Trial) Trial {
-	again := *s
-	again.Rendering.Trial = t
-	return Trial{t.Files, again.Read}
 }
 
 // reread reads a side again from a tree. The user has already seen what the side contains.

@@ -27,7 +27,7 @@ type Places struct {
 // NewPlaces finds the root.
 func NewPlaces(ctx context.Context) *Places {
 	if repo, err := revision.Open(ctx, "."); err == nil {
-		if top, err := repo.Top(ctx); err == nil {
+		if top, err := repo.Top(); err == nil {
 			return &Places{top, repo.Prefix}
 		}
 	}

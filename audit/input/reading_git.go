@@ -156,7 +156,7 @@ func (c *comparison) open(ctx context.Context) error {
 		return err
 	}
 	c.repo = &repository{Repo: repo}
-	c.repo.top, _ = repo.Top(ctx) // none in a bare repository
+	c.repo.top, _ = repo.Top() // none in a bare repository
 	c.repo.names = gitcase.Open(ctx, c.repo.top)
 	return nil
 }

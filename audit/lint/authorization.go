@@ -3,7 +3,6 @@ package lint
 import (
 	"iter"
 	"slices"
-	"strconv"
 	"strings"
 
 	security "istio.io/api/security/v1beta1"
@@ -35,7 +34,7 @@ func (p *Pass) enforced(others ...security.AuthorizationPolicy_Action) iter.Seq2
 				continue
 			}
 			for _, policy := range view.Policies.AuthorizationPolicies {
-				dry, _ := strconv.ParseBool(policy.Annotations["istio.io/dry-run"])
+				dry := policy.IsDryRun()
 				decides := slices.Contains(append(others, security.AuthorizationPolicy_ALLOW, security.AuthorizationPolicy_DENY), policy.Spec.GetAction())
 				if decides && !dry && !yield(view, policy) {
 					return

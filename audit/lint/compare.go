@@ -100,7 +100,6 @@ func compareFindings(before, after *Pass, d *result.Diff, o *Options) {
 	after.nameExamples(slices.Concat(brought, known))
 	after.fix(o.again(), brought)
 	d.Findings = result.FindingChanges{New: plain(brought), Fixed: plain(fixed), Known: plain(known), Rules: []result.LintRule{}}
-	d.Summary.Rejected = untracedRejections(brought, d.Calls)
 	told := slices.Concat(brought, fixed, known)
 	for _, r := range o.Rules {
 		if slices.ContainsFunc(told, func(f *finding) bool { return f.Rule == r.ID }) {

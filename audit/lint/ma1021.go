@@ -3,7 +3,6 @@ package lint
 import (
 	"fmt"
 	"slices"
-	"strconv"
 
 	meshconfig "istio.io/api/mesh/v1alpha1"
 	security "istio.io/api/security/v1beta1"
@@ -29,7 +28,7 @@ var authorizerMissing = &Rule{
 				continue
 			}
 			for _, policy := range view.Policies.AuthorizationPolicies {
-				if dry, _ := strconv.ParseBool(policy.Annotations["istio.io/dry-run"]); policy.Spec.GetAction() == security.AuthorizationPolicy_CUSTOM && !dry && len(policy.Spec.GetRules()) > 0 {
+				if policy.Spec.GetAction() == security.AuthorizationPolicy_CUSTOM && !policy.IsDryRun() && len(policy.Spec.GetRules()) > 0 {
 					p.authorizer(view, policy)
 				}
 			}

@@ -1,8 +1,6 @@
 package lint
 
 import (
-	"slices"
-
 	"github.com/mesh-audit/mesh-audit/audit/cause"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/rejected"
@@ -24,17 +22,4 @@ var envoyRejectsConfig = &Rule{
 			p.noteLimit()
 		}
 	},
-}
-
-// untracedRejections supplies Summary.Rejected to library callers of Compare. The verdict of diff does not use it.
-func untracedRejections(added []*finding, changes []result.CallChange) (n int) {
-	if slices.ContainsFunc(changes, func(c result.CallChange) bool { return c.Fate == result.CallFails }) {
-		return 0
-	}
-	for _, f := range added {
-		if f.Rule == envoyRejectsConfig.ID && !f.Assumed {
-			n++
-		}
-	}
-	return n
 }

@@ -50,7 +50,7 @@ func (p *Pass) findUnused() []unusedRule {
 	}
 	for _, waypoint := range p.ofKind(result.Waypoint) { // its clusters name only the rules that have a traffic policy
 		for _, svc := range waypoint.WaypointServices() {
-			if rule := p.Causes.Scope(waypoint).InboundDestinationRule(svc, waypoint); rule != nil {
+			if rule := p.Causes.Scope(waypoint).InboundDestinationRule(svc); rule != nil {
 				for _, from := range rule.From {
 					applied[from.Namespace+"/"+from.Name] = true
 				}

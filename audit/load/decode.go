@@ -123,6 +123,9 @@ func invalidUTF8(b []byte) int {
 // refuseText reports, and notes, that a text is not UTF-8.
 func (out *parsed) refuseText(text []byte, line int) bool {
 	i := invalidUTF8(text)
+	if i < 0 {
+		i = bytes.IndexByte(text, 0) // UTF-32, or UTF-16 without a byte order mark
+	}
 	if i >= 0 {
 		out.fail(result.Ref{}, line, problemf(line+lines(text[:i]), "not UTF-8 text; save the file as UTF-8"))
 	}

@@ -74,7 +74,7 @@ func TestBadDocument(t *testing.T) {
 		"tab":             {"kind: Service\n\ta: b\n", 2, "not valid YAML"},
 		"not UTF-8":       {"kind: Service\nname: caf\xe9\n", 2, "not UTF-8"},
 		"UTF-16":          {"\xff\xfek\x00i\x00n\x00d\x00", 1, "not UTF-8"},
-		"NUL":             {"kind: Service\nname: \x00\n", 0, "not valid YAML"},
+		"NUL":             {"kind: Service\nname: \x00\n", 2, "not UTF-8"},
 		"billion laughs":  {bomb(), 0, "aliases expand to more than"},
 		"alias of itself": {"apiVersion: v1\nkind: Pod\nmetadata: {name: a}\nspec: &a [*a]\n", 0, "nested more than"},
 		"merge of itself": {"apiVersion: v1\nkind: Pod\nmetadata: &a\n  name: a\n  <<: *a\n", 0, "nested more than"},

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	kjson "sigs.k8s.io/json"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 )
@@ -163,7 +164,9 @@ func (t *replicaTemplate) value(b []byte, i int, m *knownMember) int {
 		m.read = append(m.read[:0], t.buffer...)
 		text = m.read
 	}
-	if m.target.SetZero(); !decodePlain(text, m.target) { // earlier Pods keep the old value
+	m.target.SetZero() // earlier Pods keep the old value
+	problems, err := kjson.UnmarshalStrict(text, m.target.Addr().Interface())
+	if err != nil || len(problems) > 0 {
 		return -1
 	}
 	return end

@@ -1,7 +1,6 @@
 package load
 
 import (
-	"encoding/json"
 	"reflect"
 	"regexp"
 	"strconv"
@@ -26,9 +25,6 @@ func decodeKubernetes(it *item, obj runtime.Object) (warnings []problem, p *prob
 	raw, p := it.json(nil)
 	if p != nil {
 		return nil, p
-	}
-	if _, custom := obj.(json.Unmarshaler); !custom && decodePlain(raw, reflect.ValueOf(obj).Elem()) {
-		return it.warnings, nil
 	}
 	strict, err := kjson.UnmarshalStrict(raw, obj)
 	if err == nil {

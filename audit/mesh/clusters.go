@@ -8,7 +8,6 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/shared/hidden"
 )
 
 // defaultCluster is the cluster ID of an installation that sets none.
@@ -142,7 +141,7 @@ func (v *View) joinClusters(home *Cluster, all []*Cluster, g *gaps) {
 	v.Home = home
 	v.Clusters = all
 	aliases := clusterAliasesOf(v.Istiod)
-	hidden.Of(v).ClusterAliases = aliases
+	v.ClusterAliases = aliases
 	if !v.Multicluster() || v.Cluster == home.Name {
 		return
 	}
@@ -173,7 +172,7 @@ func clusterAliasesOf(istiod *snapshot.Istiod) map[string]string {
 
 // clusterID resolves the cluster ID that a proxy reports.
 func (v *View) clusterID(reported string) string {
-	return cmp.Or(hidden.Of(v).ClusterAliases[reported], reported, v.Cluster)
+	return cmp.Or(v.ClusterAliases[reported], reported, v.Cluster)
 }
 
 // ViewsOf returns the views that serve a cluster's proxies: its own if it is a primary, otherwise those of the first primary.

@@ -3,8 +3,6 @@ package mesh
 import (
 	"slices"
 	"strings"
-
-	"github.com/mesh-audit/mesh-audit/internal/shared/hidden"
 )
 
 // HBONEBehaviors are the differences between Istio versions in Envoy's configuration for HBONE and waypoints.
@@ -40,12 +38,8 @@ type HBONEBehaviors struct {
 	PeerTraceTags           bool // WP-13: spans describe the source and destination workloads
 	ServiceTelemetry        bool // WP-13: the Telemetry resources of a service's namespace apply
 
-	hiddenHBONEBehaviors
-}
-
-type hiddenHBONEBehaviors = hidden.Field[struct {
 	OwnTelemetry bool // WP-13: those that target the waypoint also apply to the services of other namespaces
-}]
+}
 
 const (
 	managedGatewayLabel = "gateway.istio.io/managed"

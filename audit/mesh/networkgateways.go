@@ -13,7 +13,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/gatewayapi"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/shared/hidden"
 )
 
 const (
@@ -161,7 +160,7 @@ func (v *View) resourceGateways(object *snapshot.Routing) []NetworkGateway {
 			}
 			if l.Protocol == "HBONE" {
 				g.HBONEPort = g.Port
-				if hidden.Of(&v.Behaviours).GatewaysByProtocol {
+				if v.Behaviours.GatewaysByProtocol {
 					g.Port = 0
 				}
 				out = append(out, g)

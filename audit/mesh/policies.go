@@ -190,19 +190,13 @@ func (v *View) MTLSMode(namespace string, labels Labels, port int) MTLSMode {
 }
 
 // ServiceMTLSMode is the mode that clients' auto mTLS takes a service port to
-// have; MTLSUnset for an external service (Istio BestEffortInferServiceMTLSMode).
+// have; MTLSUnset for an external service (Istio BestEffortInferServiceMTLSMode). For a headless
+// service, one endpoint without a sidecar turns mTLS off.
 func (v *View) ServiceMTLSMode(svc *Service, port int) MTLSMode {
-	return v.InferMTLSMode(svc, port, false)
-}
-
-// InferMTLSMode is ServiceMTLSMode for a DestinationRule whose load balancer is
-// PASSTHROUGH, if passthrough: then, and for a headless service, one endpoint
-// without a sidecar turns mTLS off.
-func (v *View) InferMTLSMode(svc *Service, port int, passthrough bool) MTLSMode {
 	if svc.External {
 		return MTLSUnset
 	}
-	if svc.Resolution == Passthrough || passthrough {
+	if svc.Resolution == Passthrough {
 		rows := v.EndpointsByPort(svc, port)
 		plain := func(e *Endpoint) bool { return e.TLSMode == tlsDisabled }
 		if len(rows) == 0 || slices.ContainsFunc(rows, plain) {

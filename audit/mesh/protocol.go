@@ -21,7 +21,6 @@ const (
 	Mongo       Protocol = "Mongo"
 	Redis       Protocol = "Redis"
 	MySQL       Protocol = "MySQL"
-	HBONE       Protocol = "HBONE"
 )
 
 // IsHTTP reports the HTTP class.

@@ -1,7 +1,5 @@
 package mesh
 
-import "github.com/mesh-audit/mesh-audit/internal/shared/hidden"
-
 // PushBehaviors are the version differences in what istiod sends after a change.
 type PushBehaviors struct {
 	// PartialUpdates limits a VirtualService, Sidecar or PeerAuthentication to the affected clusters,
@@ -17,10 +15,6 @@ type PushBehaviors struct {
 	// EndpointsKind marks the log format that has the kind Endpoints and the sizes of ambient mode's workload pushes (PUSH-5).
 	EndpointsKind bool
 
-	hiddenPushBehaviors
-}
-
-type hiddenPushBehaviors = hidden.Field[struct {
 	// ScopedGateways keeps a resource from the gateways that do not depend on it, unless it is a VirtualService (PUSH-6).
 	ScopedGateways bool
 	// ScopedGatewayRoutes sends a VirtualService only to the gateways that it is bound to (PUSH-7).
@@ -30,4 +24,4 @@ type hiddenPushBehaviors = hidden.Field[struct {
 	RuleEndpointsByHost bool
 	// ComparesIstioMetadata ignores an update of metadata that leaves the istio.io labels and annotations unchanged (PUSH-9).
 	ComparesIstioMetadata bool
-}]
+}

@@ -14,7 +14,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/gatewayapi"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/shared/hidden"
 )
 
 // Mesh is the whole mesh: one View for each primary cluster and istiod revision.
@@ -50,11 +49,11 @@ type View struct {
 	Home     *Cluster   // the config cluster, or the cluster that In selected
 	Clusters []*Cluster // as in Mesh
 
-	registries   []*View // one for each cluster, in istiod's order; nil if there is only one cluster
-	remote       bool    // this is the registry of a cluster other than the config cluster
-	trustDomain  string  // of such a cluster's pods; empty: istiod's own
-	versionTests *versionTests
-	hiddenView
+	registries     []*View // one for each cluster, in istiod's order; nil if there is only one cluster
+	remote         bool    // this is the registry of a cluster other than the config cluster
+	trustDomain    string  // of such a cluster's pods; empty: istiod's own
+	versionTests   *versionTests
+	ClusterAliases map[string]string // the cluster ID for each other name that a proxy can report
 
 	Namespaces map[string]*snapshot.Namespace // all, selected or not
 	Nodes      map[string]*snapshot.Node
@@ -88,10 +87,6 @@ type View struct {
 	foreignListeners []foreignListener
 	poolGateways     []string // see Proxy.RoutesToPool
 }
-
-type hiddenView = hidden.Field[struct {
-	ClusterAliases map[string]string // the cluster ID for each other name that a proxy can report
-}]
 
 // VirtualService is a VirtualService whose hosts, gateways and destinations
 // are full names and whose delegates are merged in.

@@ -17,17 +17,6 @@ import (
 // gatewayLabel names the Gateway for which istiod deployed an object.
 const gatewayLabel = "gateway.networking.k8s.io/gateway-name"
 
-// Partly is base with some of the changed objects as head has them: those that are true. What is
-// made of objects (pods with their proxies, gateways that istiod deploys) is as head has it once
-// all of these are that changed; endpoints follow their pods and Services. If a workload and its Namespace
-// both changed, the pods follow the workload, and the Namespace's labels decide their data plane mode.
-func Partly(base, head *snapshot.Snapshot, changed map[snapshot.Key]bool) *snapshot.Snapshot {
-	if !slices.Contains(slices.Collect(maps.Values(changed)), false) {
-		return head
-	}
-	return Take(base, head, changed)
-}
-
 // Take is like Partly, but the differences that none of the changed objects explains always stay as base has them.
 func Take(base, head *snapshot.Snapshot, changed map[snapshot.Key]bool) *snapshot.Snapshot {
 	taken := withGenerated(base, head, changed)

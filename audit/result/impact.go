@@ -140,21 +140,5 @@ func (d *Diff) countLosses(noticedByAudience map[string]bool) {
 // Loses reports whether the change removes configuration or a domain, or breaks a request.
 func (c *Change) Loses() bool { return c.Kind == Lost || len(c.LostDomains)+len(c.Fails) > 0 }
 
-// Gains reports whether the change adds configuration or a domain, or fixes a request.
-func (c *Change) Gains() bool { return c.Kind == Gained || len(c.GainedDomains)+len(c.Recovers) > 0 }
-
 // Noticed reports whether the change is a loss that can affect clients.
 func (c *Change) Noticed() bool { return c.Loses() && !c.Harmless }
-
-// Told returns Lost if the change loses anything, Gained if it only gains, and otherwise its Kind.
-//
-// Deprecated: Use Change.Kind for configuration and Diff.Calls for requests.
-func (c *Change) Told() ChangeKind {
-	switch {
-	case c.Loses():
-		return Lost
-	case c.Gains():
-		return Gained
-	}
-	return c.Kind
-}

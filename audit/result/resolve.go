@@ -147,11 +147,6 @@ func (a *Audit) Resolve(g *Group) Resources {
 	return out
 }
 
-// Unread reports whether something that the answer needed could not be read.
-func (a *Audit) Unread() bool {
-	return LeftOut(a.Diagnostics) || slices.ContainsFunc(a.Gaps, func(g Gap) bool { return g.Kind == Unread })
-}
-
 // LeftOut reports whether a diagnostic tells of input that is not in the answer.
 func LeftOut(diagnostics []Diagnostic) bool {
 	return slices.ContainsFunc(diagnostics, func(d Diagnostic) bool { return d.Blocking() })

@@ -104,7 +104,7 @@ type Resource struct {
 	// Contributions are set only if the audit has costs. They must not be changed.
 	Contributions []Contribution `json:"-"`
 	// SharedParts replaces Parts in the route configurations of sidecars, but only if the audit was computed with the option
-	// of that name. Namespaces have mostly the same virtual hosts, and each is stored once. AllParts reads either field.
+	// SharedRoutes. Namespaces have mostly the same virtual hosts, and each is stored once. AllParts reads either field.
 	SharedParts []*Part `json:"-"`
 	// Overrides are set only if the audit was computed with the option SharedRoutes. They are sorted by position, and replace
 	// virtual hosts of SharedParts and Message, which other namespaces also use. AllParts and PartAt apply them.

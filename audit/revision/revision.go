@@ -50,7 +50,7 @@ func Open(ctx context.Context, dir string) (*Repo, error) {
 }
 
 // Top is the directory of the work tree; an error in a bare repository.
-func (r *Repo) Top(context.Context) (string, error) { return r.top, r.topErr }
+func (r *Repo) Top() (string, error) { return r.top, r.topErr }
 
 // git runs the program and returns what it prints. No hook, pager, prompt or
 // lazy fetch of a partial clone comes of it.

@@ -234,7 +234,7 @@ func TestOpenFindsTheRootAndPrefix(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", from, err)
 		}
-		top, err := repo.Top(t.Context())
+		top, err := repo.Top()
 		if top != filepath.ToSlash(want.top) || repo.Prefix != want.prefix || (err != nil) != (from == bare) {
 			t.Errorf("%s: got the root %q (error: %v) and the prefix %q, want %+v", from, top, err, repo.Prefix, want)
 		}

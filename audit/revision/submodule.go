@@ -18,7 +18,7 @@ func (t *Tree) submodule(name, commit string) *Tree {
 		t.submodules = map[string]*Tree{}
 	}
 	t.submodules[name] = nil
-	top, err := t.repo.Top(t.ctx)
+	top, err := t.repo.Top()
 	if err != nil {
 		return nil
 	}

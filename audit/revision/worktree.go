@@ -19,7 +19,7 @@ import (
 // that a commit would have, so that every system reads the same files. Files that a sparse checkout
 // omits are read from the index, because Git treats them as unchanged. The caller must close release.
 func (r *Repo) WorkTree(ctx context.Context) (files fs.FS, release io.Closer, err error) {
-	top, err := r.Top(ctx)
+	top, err := r.Top()
 	if err != nil {
 		return nil, nil, err
 	}

@@ -22,11 +22,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
-// Format is the last format without NetworkPolicies.
-//
-// Deprecated: Use CurrentFormat for the format that Write produces.
-const Format = 8
-
 // CurrentFormat returns the format that Write produces. Read also accepts all earlier formats.
 func CurrentFormat() byte { return 18 }
 

@@ -62,7 +62,6 @@ func TestEveryFieldComesBack(t *testing.T) {
 	}
 	for _, cluster := range want.Snapshot.Clusters() {
 		for i := range cluster.Workloads {
-			cluster.Workloads[i].NamedHosts = nil // values from an application's env must never be saved
 			cluster.Workloads[i].Placement = nil
 		}
 		for i := range cluster.Istiods {

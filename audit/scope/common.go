@@ -8,19 +8,12 @@ import (
 
 // Common is the default scope of a namespace without resources of its own. Every other default scope is this one with Overrides.
 type Common struct {
-	// NamespaceMatters says that some route looks at the namespace of the
-	// proxy: sourceNamespace of a match, or semantics of the Gateway API.
-	NamespaceMatters bool
-
 	imported *imported
 	rules    map[string]foundRules
 	// routesFor has the public VirtualServices that treat a namespace differently from all others.
 	routesFor map[string][]*mesh.VirtualService
 	routesTo  map[string][]*mesh.VirtualService // the public VirtualServices, by destination host
 }
-
-// HasOwnRoutes reports whether the public routes of a namespace's sidecars can differ from those of other namespaces.
-func (c *Common) HasOwnRoutes(namespace string) bool { return len(c.routesFor[namespace]) > 0 }
 
 // Common is not nil if other namespaces' scopes may be like this one.
 func (s *Scope) Common() *Common {
@@ -52,7 +45,6 @@ func (s *Scoper) commonFor(from source) *Common {
 			}
 		}
 	}
-	c.NamespaceMatters = len(c.routesFor) > 0
 	s.commons[from] = c
 	return c
 }

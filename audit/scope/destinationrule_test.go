@@ -118,7 +118,7 @@ func TestWorkloadSelector(t *testing.T) {
 	equal(t, "not selected", "client/plain: a", applied(s.For(plain), plain, host))
 	equal(t, "a selector keeps it to its namespace", "", applied(s.For(third), third, host))
 	in := s.For(selected)
-	equal(t, "inbound no selector counts", "client/plain: a", describeRule(in.InboundDestinationRule(in.Service(host).Service, selected)))
+	equal(t, "inbound no selector counts", "client/plain: a", describeRule(in.InboundDestinationRule(in.Service(host).Service)))
 	equal(t, "only labels that a matching selector names make a scope", `"app"="x"`, in.Key.Labels)
 	equal(t, "none", "", s.For(plain).Key.Labels)
 }

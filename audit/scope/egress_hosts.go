@@ -148,10 +148,8 @@ func (e *egressHosts) namespaces() []string {
 	return out
 }
 
-type exclusionFinder struct{ view *mesh.View }
-
 // Excludes reports whether an egress host that starts with "~" keeps a service from a listener of a namespace's proxies.
 // No import overrides such an exclusion (SC-7).
-func (f exclusionFinder) Excludes(listener *EgressListener, svc *mesh.Service, namespace string) bool {
-	return parseEgressHosts(listener.Spec.GetHosts(), namespace, f.view.Behaviours.EgressExclusions).excluded(svc.Host, svc.Namespace)
+func (s *Scoper) Excludes(listener *EgressListener, svc *mesh.Service, namespace string) bool {
+	return parseEgressHosts(listener.Spec.GetHosts(), namespace, s.view.Behaviours.EgressExclusions).excluded(svc.Host, svc.Namespace)
 }

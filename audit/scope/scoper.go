@@ -6,7 +6,6 @@ package scope
 
 import (
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/internal/shared/hidden"
 )
 
 // Scoper computes and keeps the distinct scopes of one view. It is not safe
@@ -34,23 +33,17 @@ type Scoper struct {
 
 	briefReasons       bool
 	omitsEgressReasons bool
-
-	hiddenScoper
 }
-
-type hiddenScoper = hidden.Field[exclusionFinder]
 
 // NewScoper indexes a view for scoping; rec is told of each decision.
 func NewScoper(view *mesh.View, rec *Recorder) *Scoper {
-	s := &Scoper{
+	return &Scoper{
 		view: view, rec: rec, explains: rec.Explains(), memo: map[Key]*Scope{},
 		visible: newVisibility(view), sidecars: indexSidecars(view), virtualServices: indexVirtualServices(view),
 		rules: indexRules(view), keys: indexKeys(view), waypoints: map[*mesh.Proxy]*Scope{},
 		plains: map[plainKey]*Service{}, imports: map[importsKey]*imports{}, commons: map[source]*Common{},
 		orderDependent: map[string]bool{},
 	}
-	*hidden.Of(s) = exclusionFinder{view}
-	return s
 }
 
 // Visible reports that exportTo lets a namespace see a service (VIS-3; Istio

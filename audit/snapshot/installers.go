@@ -9,9 +9,7 @@ const (
 	// RetainedAnnotation is set in the head of a comparison if the manifests omit the istiod, but applying them does not delete it.
 	RetainedAnnotation = "mesh-audit/retained"
 
-	// SailMovesWorkloadsAnnotation was set for updateStrategy.updateWorkloads.
-	//
-	// Deprecated: The Sail Operator ignores that field, so the annotation is neither set nor read.
+	// SailMovesWorkloadsAnnotation occurs only in older snapshots, for updateStrategy.updateWorkloads. The Sail Operator ignores that field.
 	SailMovesWorkloadsAnnotation = "mesh-audit/sail-moves-workloads"
 )
 

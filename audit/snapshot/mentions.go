@@ -1,7 +1,6 @@
 package snapshot
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -176,15 +175,6 @@ func (b *Builder) podMentions(p *Pod, o *corev1.Pod) *Mentions {
 		b.intern.lastTemplate, b.intern.lastMentions = template, mentionsOf(&o.Spec, o.Annotations, p.Namespace)
 	}
 	return b.intern.lastMentions
-}
-
-func (m *Mentions) namedHosts() (hosts []string) {
-	for _, a := range cmp.Or(m, &Mentions{}).Addresses {
-		if !a.Weak {
-			hosts = append(hosts, a.Host)
-		}
-	}
-	return slices.Compact(hosts)
 }
 
 // InitCall is a connection that the command of an init container appears to open. Only the address is kept,

@@ -6,6 +6,7 @@ package snapshot
 import (
 	"cmp"
 	"maps"
+	"strconv"
 
 	extensions "istio.io/api/extensions/v1alpha1"
 	networking "istio.io/api/networking/v1alpha3"
@@ -42,6 +43,15 @@ type Meta struct {
 	// ProviderAnnotations are the load balancer and ingress controller annotations of a Service or Ingress that Annotations omits.
 	// A value is a digest, unless it is a Boolean or a small number. The map is nil in a snapshot of format 11 or less.
 	ProviderAnnotations map[string]string `json:"-"`
+}
+
+// DryRunAnnotation makes proxies evaluate an AuthorizationPolicy without enforcing it.
+const DryRunAnnotation = "istio.io/dry-run"
+
+// IsDryRun reports whether proxies only log the decisions of an AuthorizationPolicy.
+func (m *Meta) IsDryRun() bool {
+	dryRun, _ := strconv.ParseBool(m.Annotations[DryRunAnnotation]) // like istiod, ignore an invalid value
+	return dryRun
 }
 
 // Ref names the object.
@@ -321,11 +331,6 @@ type Workload struct {
 	// Untraced has the fields of the template that can affect traffic, but that the model does not read, as JSON by path.
 	// It is nil in a snapshot of format 9 or less.
 	Untraced map[string]string `json:"-"`
-	// NamedHosts are the possible host names in the containers' env, command and args. Because other values can look like
-	// host names, they are not saved in snapshot files, and must not be printed.
-	//
-	// Deprecated: Use Mentions.
-	NamedHosts []string `json:"-"`
 	// Mentions is nil if the template refers to nothing, or if a Deployment or CronJob controls the workload.
 	Mentions *Mentions `json:"-"`
 	// Placement has the scheduling constraints of a DaemonSet, or of a template with a node selector or affinity. It can be nil.

@@ -7,7 +7,6 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/audit/xds/filter"
 	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
 )
@@ -245,27 +244,6 @@ func (c *Coverage) measure(observed presence, ignored time.Duration) Evidence {
 		e.OmitsWeekdays = !hasWeek
 	}
 	return e
-}
-
-// Unreported returns the Telemetry resources that keep a proxy's requests out of the data.
-func (s *Seen) Unreported(p *mesh.Proxy) DisabledMetrics {
-	c := s.coverage
-	if c == nil {
-		c = s.Coverage(&mesh.Mesh{Snapshot: &snapshot.Snapshot{}, Views: []*mesh.View{p.View}})
-	}
-	return c.Of(p).DisabledBy
-}
-
-// UnreportedWorkloads returns the result of Unreported for the base mesh, by "namespace/name".
-// It omits the workloads whose metrics are enabled.
-func (s *Seen) UnreportedWorkloads() map[string]DisabledMetrics {
-	unreported := map[string]DisabledMetrics{}
-	for name, p := range s.base.proxies {
-		if e := s.coverage.Of(p); e.Status == Disabled {
-			unreported[name] = e.DisabledBy
-		}
-	}
-	return unreported
 }
 
 // Advice explains why a namespace is probably missing from the data, and what to do about it.

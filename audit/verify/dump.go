@@ -7,15 +7,14 @@ import (
 	"strings"
 
 	adminv3 "github.com/envoyproxy/go-control-plane/envoy/admin/v3"
-	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
 // Dump collects the answers of an Envoy's /config_dump.
@@ -44,7 +43,7 @@ func (d *Dump) Add(text []byte) error {
 		Configs   []json.RawMessage `json:"configs"`
 		Workloads json.RawMessage   `json:"workloads"`
 	}
-	text, _, err := transform.Bytes(unicode.BOMOverride(encoding.Nop.NewDecoder()), text) // PowerShell writes UTF-16, or UTF-8 with a mark
+	text, err := userfile.Decode(text) // PowerShell writes UTF-16, or UTF-8 with a mark
 	if err != nil {
 		return err
 	}

@@ -64,10 +64,7 @@ func New(view *mesh.View, scoper *scope.Scoper, rec *scope.Recorder) *Builder {
 // Names, bytes and what they are for are the same.
 func (b *Builder) Brief() { b.run.Brief = true }
 
-// ShareParts makes the builder set SharedParts instead of Parts in the route configurations of sidecars.
-func (b *Builder) ShareParts() { b.run.SharesParts = true }
-
-// ShareRoutes is like ShareParts, but also makes the builder set Overrides.
+// ShareRoutes makes the builder set SharedParts and Overrides instead of Parts in the route configurations of sidecars.
 func (b *Builder) ShareRoutes() { b.run.SharesRoutes = true }
 
 // Attribute makes the builder set the Contributions of resources.

@@ -17,15 +17,6 @@ type commonUses struct {
 	refs []result.Ref
 }
 
-// Uses are the objects that result.Scope.Uses is about. The list must not be changed.
-func (s *ScopeResult) Uses() []result.Ref {
-	if s.scope.Common() != nil && s.uses != nil {
-		common, _ := s.SplitUses()
-		return common
-	}
-	return s.usesOf(s.scope)
-}
-
 // SplitUses divides Uses into a list that similar scopes share, and the rest. The lists can overlap, and must not be changed.
 func (s *ScopeResult) SplitUses() (common, own []result.Ref) {
 	added, onlyAdds := s.scope.AddedDependencies()

@@ -57,7 +57,7 @@ func (b *Builder) Inbound(s *scope.Scope, p *mesh.Proxy) []*result.Resource {
 			r.Service = hosts[0]
 		}
 		if *r.Parts[0].Rule != "" {
-			r.Parts[0].By = ruleRef(s.InboundDestinationRule(in.targets[0].Service, p))
+			r.Parts[0].By = ruleRef(s.InboundDestinationRule(in.targets[0].Service))
 		}
 		out = append(out, r)
 	}
@@ -212,7 +212,7 @@ func (cb *clusterBuilder) buildInbound(s *scope.Scope, in inboundCluster) *clust
 		c.CleanupInterval = cleanupForever()
 	}
 	o := &policyOptions{port: first.Port, direction: inbound}
-	if rule := s.InboundDestinationRule(first.Service, cb.proxy); rule != nil && rule.Spec.GetTrafficPolicy() != nil {
+	if rule := s.InboundDestinationRule(first.Service); rule != nil && rule.Spec.GetTrafficPolicy() != nil {
 		o.policy, _ = portPolicy(rule.Spec.GetTrafficPolicy(), first.Port.Number)
 		if c.Metadata != nil {
 			c.nameRule(rule, nil)

@@ -6,7 +6,6 @@ import (
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/internal/shared/hidden"
 )
 
 // pathTo decides whether the proxy reaches an endpoint directly, through some gateways of its network, or not at all
@@ -15,7 +14,7 @@ func (e *endpointSource) pathTo(
 	row *mesh.Endpoint, ep *endpointv3.LbEndpoint, gateways []networkGateway,
 ) (isDirect bool, through []networkGateway) {
 	switch {
-	case !hidden.Of(&e.View.Behaviours).GatewaysByProtocol:
+	case !e.View.Behaviours.GatewaysByProtocol:
 		return e.pathByProxy(row, ep, gateways)
 	case row.Network == "" || row.Network == e.proxy.Network:
 		return true, nil

@@ -42,7 +42,7 @@ func (cb *clusterBuilder) waypointClusters(s *scope.Scope, svc *scope.Service) (
 	if cb.proxy.IsAmbientGateway() {
 		return cb.exposedClusters(svc)
 	}
-	rule, because := s.InboundDestinationRule(svc.Service, cb.proxy), []result.ReasonID{svc.Because}
+	rule, because := s.InboundDestinationRule(svc.Service), []result.ReasonID{svc.Because}
 	if rule != nil {
 		because = append(because, rule.Because)
 	}

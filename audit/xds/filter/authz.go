@@ -177,7 +177,7 @@ func (r *rbacBuilder) rules(policies []*authorizationPolicy, action rbacv3.RBAC_
 	var out ruleSet
 	for _, policy := range policies {
 		target := &out.enforced
-		if isDryRun(policy) {
+		if policy.IsDryRun() {
 			target = &out.shadow
 		}
 		if *target == nil {
@@ -186,11 +186,6 @@ func (r *rbacBuilder) rules(policies []*authorizationPolicy, action rbacv3.RBAC_
 		r.addPolicy(*target, policy, "", forTCP)
 	}
 	return out
-}
-
-func isDryRun(policy *authorizationPolicy) bool {
-	dry, _ := strconv.ParseBool(policy.Annotations["istio.io/dry-run"])
-	return dry
 }
 
 // addPolicy adds a policy's rules; prefix goes before their names.
@@ -269,7 +264,7 @@ func (r *rbacBuilder) customRules(policies []*authorizationPolicy, prefix string
 	}
 	for _, policy := range policies {
 		target := out.enforced
-		if isDryRun(policy) {
+		if policy.IsDryRun() {
 			target = out.shadow
 		}
 		r.addPolicy(target, policy, prefix, forTCP)

@@ -9,7 +9,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/scope"
-	"github.com/mesh-audit/mesh-audit/internal/shared/hidden"
 )
 
 // telemetries are the Telemetry objects that apply to a proxy, widest first:
@@ -49,7 +48,7 @@ func (b *Builder) telemetries(p *mesh.Proxy, svc *mesh.Service) []*telemetry.Tel
 		return out
 	}
 	wide(svc.Namespace)
-	if hidden.Of(behaviors).OwnTelemetry {
+	if behaviors.OwnTelemetry {
 		attached(p.Namespace)
 	}
 	attached(svc.Namespace)

@@ -279,7 +279,7 @@ func (in *inboundBuilder) inlineRoutes(port *inboundPort) *routev3.RouteConfigur
 	}
 	var bodyLimit *wrapperspb.UInt32Value
 	if in.p.Kind == mesh.WaypointProxy && in.View.Behaviours.HBONE.OutboundDefaultRoute {
-		action, bodyLimit = in.routes.WaypointDefault(in.s, in.p, port.service, port.cluster), wrapperspb.UInt32(1<<20)
+		action, bodyLimit = in.routes.WaypointDefault(in.s, port.service, port.cluster), wrapperspb.UInt32(1<<20)
 	}
 	routes := in.routeConfiguration(port, &routev3.Route{
 		Name:      "default",

@@ -99,11 +99,7 @@ func (b *Builder) expandParts(r *result.Resource) {
 		return
 	}
 	r.Message = sharedroutes.Message(r)
-	if b.SharesParts {
-		r.SharedParts = xdslist.Parts(r)
-	} else {
-		r.Parts = xdslist.PartValues(r)
-		r.SharedParts = nil
-	}
+	r.Parts = xdslist.PartValues(r)
+	r.SharedParts = nil
 	r.Overrides = nil
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/gatewayapi"
 	"github.com/mesh-audit/mesh-audit/internal/predict/inference"
-	"github.com/mesh-audit/mesh-audit/internal/shared/hidden"
 )
 
 // setPickers names the endpoint pickers of a rule's InferencePools (GWA-55; Istio pilot/pkg/networking/core/route/route.go).
@@ -21,7 +20,7 @@ func (b *Builder) setPickers(routes []*routev3.Route, in *networking.HTTPRoute, 
 	}
 	for _, route := range routes {
 		switch {
-		case hidden.Of(&b.View.Behaviours.GatewayAPI).BackendPickers:
+		case b.View.Behaviours.GatewayAPI.BackendPickers:
 			setBackendPickers(route, origin.Pools)
 		case in.GetFault() == nil && in.GetCorsPolicy() == nil: // istiod overwrites the picker with these filters
 			setRoutePicker(route, last)

@@ -34,9 +34,9 @@ func (b *Builder) Waypoint(s *scope.Scope, p *mesh.Proxy, host string, port int)
 }
 
 // WaypointDefault returns the action for a waypoint's port without routes. svc is nil for pod addresses.
-func (b *Builder) WaypointDefault(s *scope.Scope, p *mesh.Proxy, svc *mesh.Service, cluster string) *routev3.RouteAction {
+func (b *Builder) WaypointDefault(s *scope.Scope, svc *mesh.Service, cluster string) *routev3.RouteAction {
 	var key defaultKey
-	if rule := s.InboundDestinationRule(svc, p); rule != nil && b.View.Behaviours.HBONE.DefaultRouteHash {
+	if rule := s.InboundDestinationRule(svc); rule != nil && b.View.Behaviours.HBONE.DefaultRouteHash {
 		key.hash = rule.Spec.GetTrafficPolicy().GetLoadBalancer().GetConsistentHash()
 	}
 	action := b.defaultRoute(key).GetRoute()

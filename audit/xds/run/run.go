@@ -24,9 +24,7 @@ type Run struct {
 	// Brief leaves out the parts of sidecars' route configurations. Names, bytes
 	// and what they are for are the same.
 	Brief bool
-	// SharesParts sets SharedParts instead of Parts in the route configurations of sidecars.
-	SharesParts bool
-	// SharesRoutes sets their SharedParts and Overrides.
+	// SharesRoutes sets SharedParts and Overrides instead of Parts in the route configurations of sidecars.
 	SharesRoutes bool
 	// ExclusionsOnly skips the work that cannot add to the exclusions of Rec. The resources are then incomplete.
 	ExclusionsOnly bool

@@ -70,19 +70,6 @@ func (f *causeFinder) budget() int {
 	return max(f.options.search.states, statesFor(size))
 }
 
-// FindCauses replaces the requests that Analyze reported with the same ones and their tested causes.
-// It tests at most limit intermediate meshes for each phase of the change.
-func FindCauses(ctx context.Context, base, head Side, d *result.Diff, o Options, build MeshBuilder, limit int) error {
-	o.search = causeSearch{states: limit, build: build}
-	again := &result.Diff{Base: d.Base, Head: d.Head, Inputs: slices.Clone(d.Inputs), Generated: d.Generated}
-	if _, err := Analyze(ctx, base, head, again, o); err != nil {
-		return err
-	}
-	d.Calls = again.Calls
-	d.ClientGroups = again.ClientGroups
-	return nil
-}
-
 // blamed has the causes of a verdict.
 type blamed struct {
 	blame.Answer

@@ -14,7 +14,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
-	"github.com/mesh-audit/mesh-audit/internal/shared/hidden"
 	"github.com/mesh-audit/mesh-audit/internal/shared/yamltext"
 )
 
@@ -110,7 +109,7 @@ func (x *sidecarImports) lackOf(c *result.CallChange, client string) (lack lacki
 	if lack.listener == nil {
 		return lack, true
 	}
-	lack.isExcluded = hidden.Of(scoper).Excludes(lack.listener, svc, proxy.Namespace)
+	lack.isExcluded = scoper.Excludes(lack.listener, svc, proxy.Namespace)
 	isImported := slices.ContainsFunc(lack.listener.Services, func(imported *scope.Service) bool { return imported.Host == svc.Host })
 	return lack, lack.listener.Spec != nil && !isImported
 }

@@ -48,7 +48,7 @@ func policiesOfPods(view *mesh.View, pods []*dataplane.Pod) (out []*authorizatio
 	scoper := scope.NewScoper(view, scope.NewRecorder())
 	for _, policy := range view.Policies.AuthorizationPolicies {
 		applies := func(pod *dataplane.Pod) bool { return scoper.Applies(policy.Spec, policy.Namespace, pod.Proxy()) }
-		if !isDryRun(policy) && slices.ContainsFunc(pods, applies) {
+		if !policy.IsDryRun() && slices.ContainsFunc(pods, applies) {
 			out = append(out, policy)
 		}
 	}

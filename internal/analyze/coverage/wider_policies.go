@@ -3,7 +3,6 @@ package coverage
 import (
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -76,16 +75,11 @@ func deniesNothingNew(base, head *mesh.View, policy snapshot.Key) bool {
 // enforcedPolicy returns nil if a control plane does not read the policy, or if it is a dry run.
 func enforcedPolicy(view *mesh.View, key snapshot.Key) *authorizationPolicy {
 	for _, p := range view.Policies.AuthorizationPolicies {
-		if p.Key() == key && !isDryRun(p) {
+		if p.Key() == key && !p.IsDryRun() {
 			return p
 		}
 	}
 	return nil
-}
-
-func isDryRun(p *authorizationPolicy) bool {
-	dryRun, _ := strconv.ParseBool(p.Annotations["istio.io/dry-run"]) // an invalid value means false
-	return dryRun
 }
 
 func isAllow(p *authorizationPolicy) bool {
@@ -107,7 +101,7 @@ func hasSameTargets(a, b *authorizationPolicy) bool {
 
 // restrictsPodsOf reports whether p, which can be nil, is an enforced ALLOW policy for all the pods of another policy.
 func restrictsPodsOf(view *mesh.View, p, other *authorizationPolicy) bool {
-	isEnforcedAllow := p != nil && isAllow(p) && !isDryRun(p)
+	isEnforcedAllow := p != nil && isAllow(p) && !p.IsDryRun()
 	if !isEnforcedAllow || !hasSameTargets(p, other) {
 		return false
 	}

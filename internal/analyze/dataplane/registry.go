@@ -110,11 +110,6 @@ func matchesAny(host string, patterns []string) bool {
 	return slices.ContainsFunc(patterns, func(pattern string) bool { return hostname.Within(host, strings.ToLower(pattern)) })
 }
 
-// HasTCPRoutes reports whether a VirtualService has TCP or TLS routes for a host.
-func HasTCPRoutes(view *mesh.View, host string) bool {
-	return slices.ContainsFunc(tcpRoutesOf(view), func(route tcpRoute) bool { return matchesAny(host, route.hosts) })
-}
-
 // capturedByOtherHost reports whether a client's sidecar sent a connection to a different host,
 // although no route asks for that. A TCP service without an address captures its whole port.
 func (n *Network) capturedByOtherHost(step *Step) bool {

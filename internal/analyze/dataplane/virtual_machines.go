@@ -3,7 +3,6 @@ package dataplane
 import (
 	"net/netip"
 	"slices"
-	"strconv"
 
 	networking "istio.io/api/networking/v1alpha3"
 	security "istio.io/api/security/v1beta1"
@@ -27,8 +26,7 @@ func SelectsMachine(view *mesh.View, policy *snapshot.Meta, selector *istiotype.
 // MachineAuthorization returns the AuthorizationPolicies that can deny requests at a virtual machine's sidecar.
 func MachineAuthorization(view *mesh.View, vm *VirtualMachine) (policies []*snapshot.Config[*security.AuthorizationPolicy]) {
 	for _, p := range view.Policies.AuthorizationPolicies {
-		isDryRun, _ := strconv.ParseBool(p.Annotations["istio.io/dry-run"]) // an invalid value means false
-		isEnforced := !isDryRun && p.Spec.GetAction() != security.AuthorizationPolicy_AUDIT
+		isEnforced := !p.IsDryRun() && p.Spec.GetAction() != security.AuthorizationPolicy_AUDIT
 		if isEnforced && len(scope.TargetRefs(p.Spec)) == 0 && SelectsMachine(view, &p.Meta, p.Spec.GetSelector(), vm) {
 			policies = append(policies, p)
 		}

@@ -38,7 +38,7 @@ func (d *draft) createCopy(step *Step, c policycopy.Difference) *snapshot.Meta {
 	}
 	meta.Annotations["mesh-audit/copy-of"] = c.Original.Namespace + "/" + c.Original.Name
 	if c.Original.IsDryRun() {
-		meta.Annotations[policycopy.DryRunAnnotation] = "true"
+		meta.Annotations[snapshot.DryRunAnnotation] = "true"
 	}
 	spec := toObject(c.Wanted)
 	spec["targetRefs"] = targetRefs(c.Service.Name)

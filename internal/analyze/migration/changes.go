@@ -147,9 +147,9 @@ func (d *draft) create(step *Step, meta *snapshot.Meta, spec any) {
 	}
 	wasDryRun := ""
 	if existing := generated.FindMeta(d.snap, key); existing != nil && !isPlanned {
-		wasDryRun = existing.Annotations[policycopy.DryRunAnnotation]
+		wasDryRun = existing.Annotations[snapshot.DryRunAnnotation]
 	}
-	changesDryRun := wasDryRun != meta.Annotations[policycopy.DryRunAnnotation]
+	changesDryRun := wasDryRun != meta.Annotations[snapshot.DryRunAnnotation]
 	if previous != nil && !changesDryRun && isSameSpec(previous, spec) {
 		return
 	}
@@ -172,7 +172,7 @@ func (d *draft) create(step *Step, meta *snapshot.Meta, spec any) {
 	}
 	var undo []string
 	if changesDryRun {
-		undo = append(undo, kubectl("annotate", key, policycopy.DryRunAnnotation+"="+cmp.Or(wasDryRun, "false"), "--overwrite"))
+		undo = append(undo, kubectl("annotate", key, snapshot.DryRunAnnotation+"="+cmp.Or(wasDryRun, "false"), "--overwrite"))
 	}
 	undo = append(undo, kubectl("patch", key, "--type=json", "-p", toJSON([]object{{"op": "replace", "path": "/spec", "value": previous}})))
 	d.instruct(step, origin, instructions{action: "Replace " + target.String(), undo: undo})

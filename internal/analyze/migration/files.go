@@ -126,7 +126,7 @@ func (t Resource) id() source.ID {
 func replacement(resource object) delivery.Change {
 	return delivery.Change{Object: resourceOf(resource).id(), Edit: func(existing object) {
 		wanted := unstructured.Unstructured{Object: resource}
-		unstructured.RemoveNestedField(existing, "metadata", "annotations", policycopy.DryRunAnnotation)
+		unstructured.RemoveNestedField(existing, "metadata", "annotations", snapshot.DryRunAnnotation)
 		metadata := toObject(object{"labels": wanted.GetLabels(), "annotations": wanted.GetAnnotations()})
 		if len(wanted.GetAnnotations()) == 0 {
 			delete(metadata, "annotations")

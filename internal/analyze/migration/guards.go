@@ -45,7 +45,7 @@ func (s *survey) findGuards() (guards []*guard) {
 	for i := range s.snap.AuthorizationPolicies {
 		row := &s.snap.AuthorizationPolicies[i]
 		isGuard := policycopy.IsGenerated(&row.Meta) && strings.Contains(row.Name, guardSuffix) && row.Spec.GetSelector() != nil
-		if !isGuard || row.Annotations[policycopy.DryRunAnnotation] != "" || len(row.Spec.GetRules()) != 1 {
+		if !isGuard || row.Annotations[snapshot.DryRunAnnotation] != "" || len(row.Spec.GetRules()) != 1 {
 			continue
 		}
 		from := row.Spec.GetRules()[0].GetFrom()

@@ -25,8 +25,6 @@ const (
 	GeneratedLabel = "mesh-audit/ambient-migration"
 	// ReplacesOriginalLabel marks a copy whose original a plan deletes. That deletion is not meant to revoke a client.
 	ReplacesOriginalLabel = "mesh-audit/replaces-original"
-	// DryRunAnnotation makes proxies evaluate an AuthorizationPolicy without enforcing it.
-	DryRunAnnotation = "istio.io/dry-run"
 )
 
 // IsGenerated reports whether a plan created a resource.
@@ -42,12 +40,6 @@ type Spec interface {
 type Policy struct {
 	*snapshot.Meta
 	Spec Spec
-}
-
-// IsDryRun reports whether proxies only log the policy's decisions.
-func (p *Policy) IsDryRun() bool {
-	dryRun, _ := strconv.ParseBool(p.Annotations[DryRunAnnotation]) // like istiod, ignore an invalid value
-	return dryRun
 }
 
 // All returns the policies of the kinds that can be copied.

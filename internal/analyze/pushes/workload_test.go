@@ -13,6 +13,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/pushes"
 	"github.com/mesh-audit/mesh-audit/internal/load/pushlog"
+	"github.com/mesh-audit/mesh-audit/internal/predict/hostcost"
+	"github.com/mesh-audit/mesh-audit/internal/shared/hostxds"
 )
 
 const (
@@ -83,7 +85,10 @@ func TestCounts(t *testing.T) {
 		allEndpoints += int64(g.Proxies) * g.Bytes.EDS
 	}
 	hosts := demoMesh(t, "shop", audit.Options{})
-	price := func(key string) int64 { return hosts.HostCost(key[strings.IndexByte(key, '/')+1:]).PushBytes }
+	price := func(key string) int64 {
+		host := key[strings.IndexByte(key, '/')+1:]
+		return hostcost.Of(hosts.Audit, hosts.Mesh(), host, hostxds.NewReader(hosts.Audit, host).Of).PushBytes
+	}
 	for name, test := range map[string]struct {
 		log     []string
 		cause   string

@@ -23,7 +23,7 @@ func (o Options) locateEdits(ctx context.Context, d *result.Diff) {
 	if err != nil {
 		return
 	}
-	top, _ := repo.Top(ctx)
+	top, _ := repo.Top()
 	files := map[string][]string{}
 	for i := range d.Inputs {
 		in := &d.Inputs[i]

@@ -27,7 +27,6 @@ type export struct {
 
 // exportOf identifies a file by its first bytes.
 func exportOf(start []byte) export {
-	start = bytes.TrimPrefix(start, []byte("\ufeff"))
 	switch {
 	case jsonStart.Match(start):
 		return export{"JSON", bytes.Clone(start)}

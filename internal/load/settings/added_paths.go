@@ -60,7 +60,7 @@ func (c *comparison) checkMeshConfig(ctx context.Context) error {
 	if !c.Head.workTree && c.Head.has(c.places, name) { // a revision has no private files
 		return nil
 	}
-	top, err := c.repo.Top(ctx)
+	top, err := c.repo.Top()
 	if err != nil {
 		return err
 	}

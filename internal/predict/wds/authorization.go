@@ -9,14 +9,13 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/shared/hidden"
 )
 
 // addAuthorizationPolicies converts the ALLOW and DENY policies without targetRefs (ZT-5).
 func (b *builder) addAuthorizationPolicies() {
 	for _, policy := range b.view.Policies.AuthorizationPolicies {
 		spec := policy.Spec
-		dryRun, _ := strconv.ParseBool(policy.Annotations["istio.io/dry-run"]) // an invalid value means false
+		dryRun := policy.IsDryRun()
 		deny := spec.GetAction() == security.AuthorizationPolicy_DENY
 		if dryRun && !b.view.Flags.AmbientDryRun || spec.GetTargetRef() != nil || len(spec.GetTargetRefs()) > 0 ||
 			!deny && spec.GetAction() != security.AuthorizationPolicy_ALLOW {
@@ -47,7 +46,7 @@ func (b *builder) selectorPolicyNames(workload *snapshot.Meta) []string {
 	names := b.selectingPolicies.matching(workload.Namespace, workload.Labels)
 	names = append(names, b.selectingPolicies.matching(b.view.RootNamespace, workload.Labels)...)
 	// See FilterSelects in Istio pkg/kube/krt/filter.go.
-	skipsSelectors := len(workload.Labels) == 0 && !hidden.Of(&b.view.Behaviours.Ambient).UnlabeledWorkloads
+	skipsSelectors := len(workload.Labels) == 0 && !b.view.Behaviours.Ambient.UnlabeledWorkloads
 	if skipsSelectors {
 		names = slices.Concat(b.selectorPolicies[workload.Namespace], b.selectorPolicies[b.view.RootNamespace])
 	}

@@ -8,7 +8,6 @@ import (
 	security "istio.io/api/security/v1beta1"
 
 	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/shared/hidden"
 )
 
 const (
@@ -37,7 +36,7 @@ var anyPrincipal = []StringMatch{{Type: Presence}}
 
 func (b *builder) addPeerAuthentications() {
 	all := b.view.Ambient.PeerAuthentications
-	strictPorts := hidden.Of(&b.view.Behaviours.Ambient).StrictPorts
+	strictPorts := b.view.Behaviours.Ambient.StrictPorts
 	b.peers = peerAuthentications{b.view.RootNamespace, map[string][]*peerAuthentication{}, strictPorts}
 	for _, p := range all {
 		b.peers.byNamespace[p.Namespace] = append(b.peers.byNamespace[p.Namespace], p)

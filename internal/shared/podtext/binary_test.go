@@ -20,7 +20,7 @@ func TestBinaryData(t *testing.T) {
 		"ISO 8859-1":         {charmap.ISO8859_1, "# clôture", "http ledger.data 8080"},
 		"Shift JIS":          {japanese.ShiftJIS, "# 元帳", "http ledger.data 8080"},
 		"UTF-16":             {unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), "# clôture", "http ledger.data 8080"},
-		"UTF-16 without BOM": {unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM), "# clôture", "http ledger.data 8080"},
+		"UTF-16 without BOM": {unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM), "# clôture", ""},
 		"archive":            {encoding.Nop, "PK\x03\x04\x00\x00", ""},
 	} {
 		content, err := c.encoding.NewEncoder().Bytes([]byte(c.comment + setting))

@@ -28,21 +28,17 @@ func TestEncodings(t *testing.T) {
 	const want = "a: ü\nb: 😀\n"
 	windows := strings.ReplaceAll(want, "\n", "\r\n")
 	for name, data := range map[string][]byte{
-		"UTF-8":              []byte(want),
-		"BOM and CRLF":       []byte("\ufeff" + windows),
-		"CR":                 []byte("a: ü\rb: 😀\r"),
-		"concatenated":       []byte("\ufeffa: ü\n\ufeffb: 😀\n"),
-		"UTF-16LE":           asUTF16("\ufeff"+windows, binary.LittleEndian),
-		"UTF-16BE":           asUTF16("\ufeff"+windows, binary.BigEndian),
-		"UTF-16 without BOM": asUTF16(want, binary.LittleEndian),
+		"UTF-8":        []byte(want),
+		"BOM and CRLF": []byte("\ufeff" + windows),
+		"CR":           []byte("a: ü\rb: 😀\r"),
+		"concatenated": []byte("\ufeffa: ü\n\ufeffb: 😀\n"),
+		"UTF-16LE":     asUTF16("\ufeff"+windows, binary.LittleEndian),
+		"UTF-16BE":     asUTF16("\ufeff"+windows, binary.BigEndian),
 	} {
 		got, err := userfile.ReadFS(fstest.MapFS{"f": {Data: data}}, "f", userfile.Settings)
 		if err != nil || string(got) != want {
 			t.Errorf("%s: got %q, %v", name, got, err)
 		}
-	}
-	if _, err := userfile.Decode([]byte("\xff\xfea\x00b")); err == nil {
-		t.Error("truncated UTF-16 was accepted")
 	}
 }
 

@@ -26,7 +26,7 @@ func checkOut(ctx context.Context, rev string) (checkout, error) {
 	if err != nil {
 		return checkout{}, err
 	}
-	top, _ := repo.Top(ctx)                           // empty in a bare repository
+	top, _ := repo.Top()                              // empty in a bare repository
 	copied := filepath.Join(root, filepath.Base(top)) // a generator can use the directory's name
 	c := checkout{root, filepath.Join(copied, repo.Prefix)}
 	resolve := []string{"rev-parse", "--verify", "--end-of-options", rev + "^{commit}"}
