@@ -59,7 +59,7 @@ linters:
       - {path: _test\.go, linters: [unparam]}
       - {path: authz_principals\.go, linters: [unparam]}
       # These test tables predate the line limit. Rewording a message changes their lines.
-      - path: ^(plugin/diff_(admitted|around|callers|conditions|gateways|meaning|others|successors)|audit/mesh/refused)_test\.go
+      - path: ^(plugin/diff_(admitted|around|callers|conditions|gateways|meaning|others|successors)|internal/model/mesh/refused)_test\.go
         linters: [lll]
       # Only the conformance module may import istiod's generator.
       - {path: ^conformance/, linters: [depguard], text: istio\.io/istio}

@@ -26,11 +26,11 @@ COMMIT = $(shell test -e .git && git rev-parse -q --verify HEAD)
 # The GitHub repository that generated jobs, manifests and images refer to.
 ORIGIN      = $(shell test -e .git && git config remote.origin.url | sed -nE 's,(\.git)?/?$$,,; s,^(.*[@/])?github\.com[:/],,p')
 REPOSITORY ?= $(or $(GITHUB_REPOSITORY),$(ORIGIN),mesh-audit/mesh-audit)
-INTERNAL   := github.com/mesh-audit/mesh-audit/internal
+MODULE     := github.com/mesh-audit/mesh-audit
 
 # Collecting garbage only at the memory limit saves about a tenth of the compiler's CPU time.
 build: ## Build the plugin to bin/
-	GOGC=off GOMEMLIMIT=1500MiB $(GO) build -ldflags '-s -w -X $(INTERNAL)/command/setup.buildCommit=$(COMMIT) -X $(INTERNAL)/shared/project.Repository=$(REPOSITORY)' \
+	GOGC=off GOMEMLIMIT=1500MiB $(GO) build -ldflags '-s -w -X $(MODULE)/plugin/internal/setup.buildCommit=$(COMMIT) -X $(MODULE)/internal/lib/project.Repository=$(REPOSITORY)' \
 	  -o $(BIN) ./cmd/kubectl-mesh_audit
 
 demo: build ## Run the plugin on the built-in demo mesh
@@ -69,7 +69,7 @@ clean:
 ##@ More checks
 
 COVER_DIR  := $(CURDIR)/bin/cover
-COVER_PKGS ?= $(shell $(GO) list ./... | grep -Ev '/internal/dev/|/xdstest$$' | paste -sd, -)
+COVER_PKGS ?= $(shell $(GO) list ./... | grep -Ev '/internal/dev/' | paste -sd, -)
 
 # The scripts' workers exit after the test binary would have written a profile, so all processes write to one directory instead.
 .PHONY: cover
@@ -90,8 +90,8 @@ RACE       := CGO_ENABLED=1 $(GO) test -race -vet=off -short -timeout 30m
 RACE_TESTS := Live|Remote|Interrupted|Verify|^Test(Cases|Regressions|DiffBookinfo|DiffGateways|LintManyErrors)$$|^TestScripts$$/upgrade-phases
 
 race: ## Test concurrent code with the race detector
-	$(RACE) -skip '^Test(ChangeIsRun|ChangeOfCompetingRoutesIsRun|RunningPods)$$' ./audit ./audit/input ./audit/mesh ./audit/load ./audit/revision ./audit/verify
-	$(RACE) -run 'TestConcurrent|TestMeshWideChanges' ./audit/lint ./internal/analyze/change ./internal/analyze/suggest
+	$(RACE) -skip '^Test(ChangeIsRun|ChangeOfCompetingRoutesIsRun|RunningPods)$$' ./internal/predict/audit ./internal/load/input ./internal/model/mesh ./internal/load ./internal/load/git/revision ./internal/analyze/verify
+	$(RACE) -run 'TestConcurrent|TestMeshWideChanges' ./internal/analyze/lint ./internal/analyze/change ./internal/advise/suggest
 	$(RACE) -run '$(RACE_TESTS)' ./plugin
 
 lint-modules: ## Lint new code in the conformance and e2e modules
@@ -164,7 +164,7 @@ bench-release: build bin/releases/$(API_RELEASE) ## Compare time and memory with
 ##@ HTML report
 
 # Only these targets need Node.js: the bundles are committed.
-WEB := internal/report/htmlreport/web
+WEB := report/htmlreport/web
 .PHONY: page page-check page-test picture
 
 $(WEB)/node_modules/.package-lock.json: $(WEB)/package-lock.json
@@ -322,7 +322,7 @@ envoy-conformance: conformance-build ## Compare the request simulation with real
 	@echo "to repeat this run: make envoy-conformance ENVOY_SEED=$(ENVOY_SEED) ENVOY_MESHES=$(ENVOY_MESHES)"
 	cd conformance && $(AS_ROOT) rm -rf bin/envoy-seeds && mkdir bin/envoy-seeds && cp -R $(addprefix ../testdata/envoy/,$(ENVOY_FIXED)) bin/envoy-seeds
 	cd conformance && $(ENVOYS) -seed $(ENVOY_SEED) -n $(ENVOY_MESHES) $(addprefix bin/envoy-seeds/,$(ENVOY_FIXED))
-	$(GO) test -vet=off -count=1 -v -run 'TestEnvoyRecordings|TestHiddenServices|TestGreeting' ./audit/explain \
+	$(GO) test -vet=off -count=1 -v -run 'TestEnvoyRecordings|TestHiddenServices|TestGreeting' ./internal/analyze/explain \
 	  -recordings $(CURDIR)/conformance/bin/envoy-seeds -agreement 99.5
 	$(GO) test -vet=off -count=1 -exec '$(AS_ROOT) unshare --net' -run TestScripts/envoy-real ./plugin -envoy '$(abspath $(ENVOY))'
 
@@ -334,7 +334,7 @@ ztunnel-conformance: conformance-build ## Compare the request simulation with re
 	@echo "to repeat this run: make ztunnel-conformance ZTUNNEL_SEED=$(ZTUNNEL_SEED) ZTUNNEL_MESHES=$(ZTUNNEL_MESHES)"
 	cd conformance && $(AS_ROOT) rm -rf bin/ztunnel-seeds && $(AS_ROOT) bin/envoys -ztunnel '$(abspath $(ZTUNNEL))' -o bin/ztunnel-seeds \
 	  -cni-rules "$$($(GO) list -m -f '{{.Dir}}' istio.io/istio)/cni/pkg/iptables/testdata/default.golden" -seed $(ZTUNNEL_SEED) -n $(ZTUNNEL_MESHES)
-	$(GO) test -vet=off -count=1 -v -run TestZtunnelRecordings ./audit/explain -ztunnel-recordings $(CURDIR)/conformance/bin/ztunnel-seeds
+	$(GO) test -vet=off -count=1 -v -run TestZtunnelRecordings ./internal/analyze/explain -ztunnel-recordings $(CURDIR)/conformance/bin/ztunnel-seeds
 
 ##@ Release
 

@@ -17,7 +17,7 @@ func TestFalseAlarms(t *testing.T) {
 		t.Skip("the plugin is not built: make build")
 	}
 	bin := buildJudge(t)
-	mesh, err := os.ReadFile("../audit/lint/doc/mesh.yaml")
+	mesh, err := os.ReadFile("../internal/analyze/lint/doc/mesh.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,8 +6,8 @@ require (
 	github.com/cncf/xds/go v0.0.0-20260202195803-dba9d589def2
 	github.com/envoyproxy/go-control-plane/envoy v1.37.1-0.20260713214202-ca8ce173c36f
 	github.com/google/go-cmp v0.7.0
-	github.com/mesh-audit/mesh-audit/internal/shared/protofields v0.0.0
-	github.com/mesh-audit/mesh-audit/internal/shared/xdslist v0.0.0
+	github.com/mesh-audit/mesh-audit/internal/lib/protofields v0.0.0
+	github.com/mesh-audit/mesh-audit/internal/results/xdslist v0.0.0
 	github.com/miekg/dns v1.1.72
 	github.com/prometheus/common v0.67.5
 	github.com/prometheus/prometheus v0.311.3
@@ -222,6 +222,6 @@ tool (
 	istio.io/istio/pilot/cmd/pilot-discovery
 )
 
-replace github.com/mesh-audit/mesh-audit/internal/shared/xdslist => ./internal/xdslist
+replace github.com/mesh-audit/mesh-audit/internal/results/xdslist => ./internal/xdslist
 
-replace github.com/mesh-audit/mesh-audit/internal/shared/protofields => ./internal/protofields
+replace github.com/mesh-audit/mesh-audit/internal/lib/protofields => ./internal/protofields

@@ -9,8 +9,8 @@ require (
 	github.com/envoyproxy/go-control-plane/envoy v1.40.0
 	github.com/google/go-cmp v0.7.0
 	github.com/mattfenwick/cyclonus v0.5.6
-	github.com/mesh-audit/mesh-audit/internal/shared/protofields v0.0.0
-	github.com/mesh-audit/mesh-audit/internal/shared/xdslist v0.0.0
+	github.com/mesh-audit/mesh-audit/internal/lib/protofields v0.0.0
+	github.com/mesh-audit/mesh-audit/internal/results/xdslist v0.0.0
 	github.com/miekg/dns v1.1.73
 	github.com/prometheus/common v0.72.1
 	github.com/prometheus/prometheus v0.311.3
@@ -184,6 +184,6 @@ require (
 	sigs.k8s.io/structured-merge-diff/v6 v6.4.2 // indirect
 )
 
-replace github.com/mesh-audit/mesh-audit/internal/shared/xdslist => ./internal/xdslist
+replace github.com/mesh-audit/mesh-audit/internal/results/xdslist => ./internal/xdslist
 
-replace github.com/mesh-audit/mesh-audit/internal/shared/protofields => ./internal/protofields
+replace github.com/mesh-audit/mesh-audit/internal/lib/protofields => ./internal/protofields

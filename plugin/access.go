@@ -9,12 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mesh-audit/mesh-audit/audit"
-	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/access"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/injector"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/load/input"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
+	"github.com/mesh-audit/mesh-audit/internal/trace/injector"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 

@@ -3,8 +3,8 @@ package plugin
 import (
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 )
 
 // meshMembers lists the selected proxies of every kind, and the selected pods in ambient mode.

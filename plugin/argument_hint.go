@@ -5,12 +5,12 @@ import (
 	"os"
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit/demo"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/lib/shell"
+	"github.com/mesh-audit/mesh-audit/internal/load/demo"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
-	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // withArgumentHint replaces the error for a rejected argument if that argument is the value of a flag. The snapshot can be nil.

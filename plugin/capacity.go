@@ -8,15 +8,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mesh-audit/mesh-audit/audit"
-	"github.com/mesh-audit/mesh-audit/audit/capacity"
-	"github.com/mesh-audit/mesh-audit/audit/history"
-	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
+	"github.com/mesh-audit/mesh-audit/internal/advise/capacity"
+	"github.com/mesh-audit/mesh-audit/internal/advise/history"
+	"github.com/mesh-audit/mesh-audit/internal/advise/suggest"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/load/input"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mesh-audit/mesh-audit/audit/capacity"
+	"github.com/mesh-audit/mesh-audit/internal/advise/capacity"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 

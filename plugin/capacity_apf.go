@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mesh-audit/mesh-audit/audit"
-	"github.com/mesh-audit/mesh-audit/audit/fairness"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/advise/fairness"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 )
 
 // calibrationFlag is a file that capacity fit saved; empty: none.

@@ -10,11 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mesh-audit/mesh-audit/audit/capacity"
-	"github.com/mesh-audit/mesh-audit/audit/history"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/series"
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/advise/capacity"
+	"github.com/mesh-audit/mesh-audit/internal/advise/history"
+	"github.com/mesh-audit/mesh-audit/internal/advise/series"
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/pflag"
 	"k8s.io/client-go/rest"
 
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
-	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
+	"github.com/mesh-audit/mesh-audit/internal/lib/shell"
+	"github.com/mesh-audit/mesh-audit/internal/resource/livecluster"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // connectionFlags select the cluster and the user. Suggested commands repeat them. None of them holds a token or password.

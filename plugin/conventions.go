@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mesh-audit/mesh-audit/audit/revision"
+	"github.com/mesh-audit/mesh-audit/internal/load/git/revision"
 )
 
 // followKubectl gives a command and its subcommands kubectl's -A flag, TYPE NAME arguments and output templates.

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
+	"github.com/mesh-audit/mesh-audit/internal/advise/suggest"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/ignore"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
-	"github.com/mesh-audit/mesh-audit/internal/shared/ignore"
 )
 
 // newNoisyReplay has traffic that looks like an outage from a day on. On the last day, each client has a real one.

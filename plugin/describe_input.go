@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
+	"github.com/mesh-audit/mesh-audit/internal/lib/shell"
 )
 
 // describe names the input and the filters, for a report that is read without its command line.

@@ -13,8 +13,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
 	"github.com/mesh-audit/mesh-audit/internal/decide/verdict"
+	"github.com/mesh-audit/mesh-audit/internal/lib/shell"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
-	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 )
 
 // TestPushesByVersion follows canSendPartialFullPushes, deltaConfigTypes and DependsOnConfig in each Istio version.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/decide/verdict"
-	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 )
 
 // reportDirIn returns the value of --report-dir, even if Cobra will reject the command line. It is empty if the user asks for help.

@@ -6,9 +6,9 @@ import (
 	"io/fs"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/internal/lib/background"
+	"github.com/mesh-audit/mesh-audit/internal/lib/project"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
-	"github.com/mesh-audit/mesh-audit/internal/shared/background"
-	"github.com/mesh-audit/mesh-audit/internal/shared/project"
 )
 
 // Exit statuses, the same for every command and output format.
@@ -43,7 +43,7 @@ func usageError(format string, args ...any) error {
 // unreadError says what could not be read at all.
 func unreadError(err error) error { return &exitError{status: ExitUnread, cause: err} }
 
-// inputError gives an error of audit/input its status; what has one keeps it.
+// inputError gives an error of internal/load/input its status; what has one keeps it.
 func inputError(err error) error {
 	var exit *exitError
 	switch {

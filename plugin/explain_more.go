@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/mesh-audit/mesh-audit/audit"
-	"github.com/mesh-audit/mesh-audit/audit/explain"
-	"github.com/mesh-audit/mesh-audit/audit/verify"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/explain"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/verify"
 	"github.com/mesh-audit/mesh-audit/internal/decide/verdict"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 )
 
 // readDump reads what the caller's Envoy has.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // resolveTarget reads a target such as shop/cart or deploy/cart-v1 as the other commands do, unless it also is a host with a path.

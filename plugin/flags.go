@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/mesh-audit/mesh-audit/audit/demo"
-	"github.com/mesh-audit/mesh-audit/internal/shared/typo"
+	"github.com/mesh-audit/mesh-audit/internal/load/demo"
+	"github.com/mesh-audit/mesh-audit/internal/resource/typo"
 )
 
 // acceptAllFlag lets scripts pass --all to a command that never shortens its output.

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/command/livereport"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
-	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/resource/livecluster"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/plugin/internal/livereport"
 )
 
 // printHeader starts the report with what was read.

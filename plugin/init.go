@@ -12,9 +12,9 @@ import (
 	"github.com/bmatcuk/doublestar/v4"
 	"github.com/spf13/cobra"
 
-	"github.com/mesh-audit/mesh-audit/internal/command/setup"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/plugin/internal/setup"
 )
 
 const initLong = `Find the environments in the current repository, and save them in .mesh-audit.yaml.

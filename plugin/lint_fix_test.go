@@ -14,8 +14,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
 
-	"github.com/mesh-audit/mesh-audit/audit/lint"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/lint"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 	"github.com/mesh-audit/mesh-audit/plugin"
 )

@@ -13,8 +13,8 @@ import (
 
 	"github.com/rogpeppe/go-internal/txtar"
 
-	"github.com/mesh-audit/mesh-audit/audit/lint"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/lint"
 	"github.com/mesh-audit/mesh-audit/plugin"
 )
 
@@ -54,7 +54,7 @@ func TestRulePages(t *testing.T) {
 	}
 }
 
-var pages, _ = filepath.Abs("../audit/lint/doc")
+var pages, _ = filepath.Abs("../internal/analyze/lint/doc")
 
 func recordFinding(t *testing.T, id, out string) {
 	t.Helper()

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
+	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
 )
 
 // pathFlags name a file, as do the flags that have a file completion.

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/mesh-audit/mesh-audit/internal/shared/background"
+	"github.com/mesh-audit/mesh-audit/internal/lib/background"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 

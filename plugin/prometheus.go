@@ -10,8 +10,8 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
-	"github.com/mesh-audit/mesh-audit/audit/capacity"
-	"github.com/mesh-audit/mesh-audit/internal/load/prometheus"
+	"github.com/mesh-audit/mesh-audit/internal/advise/capacity"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic/prometheus"
 )
 
 // prometheusFlags select a Prometheus server. They have no settings keys, because a pull request can edit the settings file.

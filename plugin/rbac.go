@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-	"github.com/mesh-audit/mesh-audit/audit/load"
-	"github.com/mesh-audit/mesh-audit/internal/command/livereport"
-	"github.com/mesh-audit/mesh-audit/internal/load/prometheus"
+	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic/prometheus"
+	"github.com/mesh-audit/mesh-audit/plugin/internal/livereport"
 )
 
 const rbacLong = `Print the read-only roles that mesh-audit needs in the current cluster.

@@ -12,10 +12,10 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
-	"github.com/mesh-audit/mesh-audit/audit/input"
-	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/load/input"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 

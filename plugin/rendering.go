@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/mesh-audit/mesh-audit/internal/lib/shell"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
-	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 )
 
 const renderUsage = "Shell `command` that prints the manifests. The environment's name is in $" + generator.Variable

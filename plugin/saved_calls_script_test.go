@@ -13,8 +13,8 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
-	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic/savedtraffic"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic/timeline"
 )
 
 // savedCallsCommand implements "saved-calls FILE AGE CLIENT[,NAME.NAMESPACE]...", which writes 35 days of saved traffic

@@ -9,14 +9,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mesh-audit/mesh-audit/audit"
-	"github.com/mesh-audit/mesh-audit/audit/demo"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/pushes"
-	"github.com/mesh-audit/mesh-audit/internal/command/sizereport"
+	"github.com/mesh-audit/mesh-audit/internal/advise/pushes"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/lib/shell"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
+	"github.com/mesh-audit/mesh-audit/internal/load/demo"
 	"github.com/mesh-audit/mesh-audit/internal/load/pushlog"
-	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
+	"github.com/mesh-audit/mesh-audit/plugin/internal/sizereport"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 

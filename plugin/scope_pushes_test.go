@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mesh-audit/mesh-audit/internal/analyze/pushes"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
+	"github.com/mesh-audit/mesh-audit/internal/advise/pushes"
+	"github.com/mesh-audit/mesh-audit/internal/advise/suggest"
 	"github.com/mesh-audit/mesh-audit/plugin"
 )
 

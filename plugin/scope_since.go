@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/mesh-audit/mesh-audit/audit/input"
-	"github.com/mesh-audit/mesh-audit/audit/load"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/growth"
-	"github.com/mesh-audit/mesh-audit/internal/command/sizereport"
+	"github.com/mesh-audit/mesh-audit/internal/advise/growth"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
-	"github.com/mesh-audit/mesh-audit/internal/shared/livecluster"
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
+	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/load/input"
+	"github.com/mesh-audit/mesh-audit/internal/resource/livecluster"
+	"github.com/mesh-audit/mesh-audit/plugin/internal/sizereport"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 

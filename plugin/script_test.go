@@ -15,8 +15,8 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
-	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
-	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
+	"github.com/mesh-audit/mesh-audit/internal/resource/edits"
+	"github.com/mesh-audit/mesh-audit/internal/results/xdslist"
 	"github.com/mesh-audit/mesh-audit/plugin"
 )
 

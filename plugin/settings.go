@@ -6,9 +6,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/mesh-audit/mesh-audit/audit/input"
+	"github.com/mesh-audit/mesh-audit/internal/lib/shell"
+	"github.com/mesh-audit/mesh-audit/internal/load/input"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
-	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 )
 
 const settingsName = settings.FileName

@@ -10,14 +10,14 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
-	"github.com/mesh-audit/mesh-audit/internal/command/sizereport"
-	"github.com/mesh-audit/mesh-audit/internal/command/update"
+	"github.com/mesh-audit/mesh-audit/internal/advise/delivery"
+	"github.com/mesh-audit/mesh-audit/internal/advise/suggest"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
+	"github.com/mesh-audit/mesh-audit/internal/load/input"
+	"github.com/mesh-audit/mesh-audit/plugin/internal/sizereport"
+	"github.com/mesh-audit/mesh-audit/plugin/internal/update"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 

@@ -4,10 +4,10 @@ import (
 	"context"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/input"
-	"github.com/mesh-audit/mesh-audit/audit/load"
-	"github.com/mesh-audit/mesh-audit/internal/command/update"
+	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/load/input"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+	"github.com/mesh-audit/mesh-audit/plugin/internal/update"
 )
 
 // readMesh reads the input, in which a cluster or its snapshot supplies what the manifests cannot render.

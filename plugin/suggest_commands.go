@@ -10,15 +10,15 @@ import (
 	"github.com/spf13/pflag"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
-	"github.com/mesh-audit/mesh-audit/audit/input"
-	"github.com/mesh-audit/mesh-audit/audit/load"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
-	"github.com/mesh-audit/mesh-audit/internal/command/sizereport"
-	"github.com/mesh-audit/mesh-audit/internal/command/update"
+	"github.com/mesh-audit/mesh-audit/internal/advise/suggest"
+	"github.com/mesh-audit/mesh-audit/internal/lib/shell"
+	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/load/input"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
-	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
-	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+	"github.com/mesh-audit/mesh-audit/plugin/internal/sizereport"
+	"github.com/mesh-audit/mesh-audit/plugin/internal/update"
 )
 
 // commands returns the command lines for the next steps. They read the same mesh and traffic as this run.

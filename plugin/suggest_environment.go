@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/mesh-audit/mesh-audit/audit/input"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/delivery"
-	"github.com/mesh-audit/mesh-audit/internal/command/update"
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/advise/delivery"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
+	"github.com/mesh-audit/mesh-audit/internal/load/input"
+	"github.com/mesh-audit/mesh-audit/plugin/internal/update"
 )
 
 // openTarget opens the repository of --update, and checks that the data belongs to the environment that it changes.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
+	"github.com/mesh-audit/mesh-audit/internal/advise/suggest"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 

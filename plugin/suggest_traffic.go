@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/traffic"
-	"github.com/mesh-audit/mesh-audit/internal/command/header"
-	"github.com/mesh-audit/mesh-audit/internal/load/prometheus"
-	"github.com/mesh-audit/mesh-audit/internal/load/proxylogs"
-	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic/prometheus"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic/proxylogs"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic/savedtraffic"
+	"github.com/mesh-audit/mesh-audit/plugin/internal/header"
 )
 
 func (f *suggestFlags) readTraffic(g *global) (*traffic.Seen, error) {

@@ -18,9 +18,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
+	"github.com/mesh-audit/mesh-audit/internal/advise/suggest"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
-	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic/timeline"
 )
 
 // storeWith serves a call from the demo's web to a host, on the days from oldest to newest days ago.

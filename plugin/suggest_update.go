@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/mesh-audit/mesh-audit/audit/input"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
-	"github.com/mesh-audit/mesh-audit/internal/command/sizereport"
-	"github.com/mesh-audit/mesh-audit/internal/command/update"
+	"github.com/mesh-audit/mesh-audit/internal/advise/suggest"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
+	"github.com/mesh-audit/mesh-audit/internal/load/input"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/plugin/internal/sizereport"
+	"github.com/mesh-audit/mesh-audit/plugin/internal/update"
 )
 
 func (f *suggestFlags) updateInput(g *global, in *input.Mesh) update.Input {

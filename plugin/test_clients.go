@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit"
-	"github.com/mesh-audit/mesh-audit/audit/expect"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/expect"
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 )
 
 // allPods lists the selected pods, with or without a proxy.

@@ -8,11 +8,11 @@ import (
 	"go.yaml.in/yaml/v3"
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/mesh-audit/mesh-audit/audit"
-	"github.com/mesh-audit/mesh-audit/audit/expect"
-	"github.com/mesh-audit/mesh-audit/audit/explain"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/expect"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/explain"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // record writes what becomes of calls to the hosts, from each workload.

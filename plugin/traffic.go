@@ -9,14 +9,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mesh-audit/mesh-audit/audit/demo"
-	"github.com/mesh-audit/mesh-audit/audit/traffic"
-	"github.com/mesh-audit/mesh-audit/internal/command/header"
-	"github.com/mesh-audit/mesh-audit/internal/load/prometheus"
-	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
-	"github.com/mesh-audit/mesh-audit/internal/shared/gctuning"
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
-	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
+	"github.com/mesh-audit/mesh-audit/internal/lib/gctuning"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
+	"github.com/mesh-audit/mesh-audit/internal/load/demo"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic/prometheus"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic/savedtraffic"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic/timeline"
+	"github.com/mesh-audit/mesh-audit/plugin/internal/header"
 )
 
 // trafficFlags select the sources of observed traffic.

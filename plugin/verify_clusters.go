@@ -8,8 +8,8 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/audit/verify"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/verify"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // ofOneControlPlane keeps the proxies that one primary cluster serves, because --xds connects to a single istiod.

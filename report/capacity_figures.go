@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 )
 
 func figures(c *result.Istiod, all bool) part {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/reason"
+	"github.com/mesh-audit/mesh-audit/internal/results/reason"
 )
 
 // because joins changed inputs: by "or" those of which each may be the cause.

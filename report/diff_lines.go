@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
+	"github.com/mesh-audit/mesh-audit/internal/resource/unseen"
 )
 
 // all yields the changes that a report describes. The configuration of unseen.AnyService counts as one change.

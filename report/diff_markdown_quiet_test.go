@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 

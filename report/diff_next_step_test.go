@@ -8,7 +8,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 

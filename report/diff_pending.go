@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // namedSettings limits the pending settings in the next step. The limitations list all of them.

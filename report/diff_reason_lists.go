@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/report/htmlreport"
-	"github.com/mesh-audit/mesh-audit/internal/shared/reason"
+	"github.com/mesh-audit/mesh-audit/internal/results/reason"
+	"github.com/mesh-audit/mesh-audit/report/htmlreport"
 )
 
 const notAnalyzedHeading = "Not analyzed"

@@ -9,9 +9,9 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
-	"github.com/mesh-audit/mesh-audit/internal/shared/reason"
-	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
+	"github.com/mesh-audit/mesh-audit/internal/resource/unseen"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
+	"github.com/mesh-audit/mesh-audit/internal/results/reason"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // causeWith returns the first cause of a failure that has a keyword, or the zero value.

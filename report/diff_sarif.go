@@ -11,7 +11,7 @@ import (
 	"github.com/owenrumney/go-sarif/v3/pkg/report/v210/sarif"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/project"
+	"github.com/mesh-audit/mesh-audit/internal/lib/project"
 )
 
 // sarifRules are the kinds of changes as SARIF rules.

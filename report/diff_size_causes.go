@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/bytecause"
+	"github.com/mesh-audit/mesh-audit/internal/results/bytecause"
 )
 
 // sizeCauses returns the inputs of a large change, which explain its largest workload, and then the main causes for other workloads.

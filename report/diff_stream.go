@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
+	"github.com/mesh-audit/mesh-audit/internal/results/xdslist"
 )
 
 // A report with folded changes can expand to millions of them. It is encoded with empty lists of changes, which are then

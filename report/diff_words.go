@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
+	"github.com/mesh-audit/mesh-audit/internal/resource/unseen"
 )
 
 // summary tells of all changes of a block in one line, with the fields that differ if

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 )
 
 // ExplainOptions say how an explanation is written.

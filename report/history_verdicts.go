@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
+	"github.com/mesh-audit/mesh-audit/internal/lib/shell"
 )
 
 // nearLimit is the part of processors or memory from which on they are nearly used up.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/report/htmlreport"
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
+	"github.com/mesh-audit/mesh-audit/report/htmlreport"
 )
 
 // PodMemory returns the peak and the available memory in bytes of a pod with that many

@@ -11,8 +11,8 @@ import (
 	"github.com/owenrumney/go-sarif/v3/pkg/report/v210/sarif"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/project"
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/lib/project"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 )
 
 // lintLevels are the severities in SARIF, and in GitHub's annotations.

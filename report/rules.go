@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 )
 
 // Rules lists lint rules with their default severity and summary.

@@ -13,9 +13,9 @@ import (
 	"github.com/invopop/jsonschema"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/growth"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/pushes"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/suggest"
+	"github.com/mesh-audit/mesh-audit/internal/advise/growth"
+	"github.com/mesh-audit/mesh-audit/internal/advise/pushes"
+	"github.com/mesh-audit/mesh-audit/internal/advise/suggest"
 )
 
 //go:generate go test . -vet=off -run TestSchemaIsCurrent -update
@@ -88,7 +88,7 @@ func schema(t *testing.T, of any, title string) []byte {
 		},
 	}
 	t.Chdir("..")
-	for _, dir := range []string{"./audit/result", "./internal/analyze/suggest", "./internal/analyze/growth", "./internal/analyze/pushes"} {
+	for _, dir := range []string{"./audit/result", "./internal/advise/suggest", "./internal/advise/growth", "./internal/advise/pushes"} {
 		if err := r.AddGoComments("github.com/mesh-audit/mesh-audit", dir); err != nil {
 			t.Fatal(err)
 		}

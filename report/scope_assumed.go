@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/report/costtext"
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
-	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
+	"github.com/mesh-audit/mesh-audit/internal/resource/unseen"
+	"github.com/mesh-audit/mesh-audit/report/costtext"
 )
 
 // printAssumed lists the assumed sidecars. Beside real proxies, it only names them, unless every row is wanted.

@@ -7,7 +7,7 @@ import (
 	"io"
 	"strconv"
 
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 )
 
 // Clean escapes control characters and other unprintable characters for a terminal.

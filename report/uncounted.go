@@ -2,7 +2,7 @@ package report
 
 import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 )
 
 // printUncounted names the resources whose pods the totals omit.

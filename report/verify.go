@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 )
 
 // VerifyOptions say how a verification is shown.

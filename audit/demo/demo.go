@@ -1,48 +1,9 @@
-// Package demo embeds small example meshes with deliberate mistakes. "shop" uses Istio's own
-// APIs, "gateway-api" uses the Gateway API, and "ambient" is partly migrated to ambient mode.
+// Package demo embeds the files of the example meshes, which --demo reads.
 package demo
 
-import (
-	"context"
-	"embed"
-	"fmt"
-	"path"
-	"slices"
-	"strings"
+import "embed"
 
-	"github.com/mesh-audit/mesh-audit/audit/load"
-)
-
-//go:embed shop gateway-api ambient
-var files embed.FS
-
-// Names are the meshes that there are, the usual one first.
-var Names = []string{"shop", "gateway-api", "ambient"}
-
-// Load reads a mesh. Its objects come from files named "demo/…". It fails for a name
-// that is not among Names.
-func Load(ctx context.Context, name string) (*load.Result, error) {
-	if !slices.Contains(Names, name) {
-		return nil, fmt.Errorf("unknown demo mesh %q: use one of %s", name, strings.Join(Names, ", "))
-	}
-	entries, err := files.ReadDir(name)
-	if err != nil {
-		return nil, err
-	}
-	out := &load.Result{}
-	for _, e := range entries {
-		data, err := files.ReadFile(path.Join(name, e.Name()))
-		if err != nil {
-			return nil, err
-		}
-		r, err := load.Bytes(ctx, path.Join("demo", e.Name()), data, "")
-		if err != nil {
-			return nil, err
-		}
-		out.Objects = append(out.Objects, r.Objects...)
-		out.Unmodelled = append(out.Unmodelled, r.Unmodelled...)
-		out.UnmodelledJSON = append(out.UnmodelledJSON, r.UnmodelledJSON...)
-		out.Diagnostics = append(out.Diagnostics, r.Diagnostics...)
-	}
-	return out, nil
-}
+// Files has a directory of manifests for each mesh, and their traffic data in traffic/NAME.csv.
+//
+//go:embed shop gateway-api ambient traffic
+var Files embed.FS

@@ -4,10 +4,10 @@ package fates
 import (
 	"context"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
-	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/resource/edits"
 )
 
 // Side is the mesh before or after a change, with its prediction.

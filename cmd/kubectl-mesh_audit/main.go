@@ -14,8 +14,8 @@ import (
 	_ "k8s.io/client-go/plugin/pkg/client/auth" // the kubeconfig's auth plugins
 	"k8s.io/klog/v2"
 
-	"github.com/mesh-audit/mesh-audit/internal/shared/gctuning"
-	"github.com/mesh-audit/mesh-audit/internal/shared/profiling"
+	"github.com/mesh-audit/mesh-audit/internal/lib/gctuning"
+	"github.com/mesh-audit/mesh-audit/internal/lib/profiling"
 	"github.com/mesh-audit/mesh-audit/plugin"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/conformance/internal/live"
 )
 
-// recordAmbient runs one mesh on ztunnels. TestZtunnelRecordings in audit/explain describes the format of observed.txt.
+// recordAmbient runs one mesh on ztunnels. TestZtunnelRecordings in internal/analyze/explain describes the format of observed.txt.
 func recordAmbient(ctx context.Context, dir string) error {
 	text, err := os.ReadFile(filepath.Join(dir, "observed.txt"))
 	if err != nil {

@@ -3,7 +3,7 @@
 // Command envoys sends requests through real Envoys or ztunnels and records what happens. It needs root.
 //
 // Each argument is a directory with mesh.yaml and observed.json, whose requests it sends again. With -n, it first generates
-// such directories. TestEnvoyRecordings in audit/explain compares them with the simulation.
+// such directories. TestEnvoyRecordings in internal/analyze/explain compares them with the simulation.
 // If a mesh enables access logs, they are saved in access.log.
 package main
 

@@ -81,7 +81,7 @@ func parse(args []string) (*options, error) {
 	fs.IntVar(&o.repeat, "repeat", 1, "run the mesh so many times and list what is not always the same")
 	fs.StringVar(&o.dump, "dump", "", "print the resources of the proxy `NS/POD` as JSON; TYPE and NAME may follow")
 	fs.StringVar(&o.serve, "serve", "", "listen on `HOST:PORT` as the mesh's only istiod, for verify --xds, until the process is ended")
-	fs.BoolVar(&o.calls, "calls", false, "compare audit/calls with Istio's own simulation, on calls that each proxy's messages tell apart")
+	fs.BoolVar(&o.calls, "calls", false, "compare internal/trace/calls with Istio's own simulation, on calls that each proxy's messages tell apart")
 	fs.StringVar(&o.whole, "messages", "", "compare each message, field by field, with this `file` of predictions (bin/messages); with the calls, too")
 	fs.StringVar(&o.sent, "sent", "", "write all that each proxy is sent into this `folder`, for bin/edits -calls")
 	fs.StringVar(&o.bootstrap, "bootstrap", "", "with -sent, also write each proxy's bootstrap configuration from this `template`")

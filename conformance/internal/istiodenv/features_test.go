@@ -16,7 +16,7 @@ func TestEveryFeatureFlagIsClassified(t *testing.T) {
 	for _, flag := range registered {
 		switch variable := Lookup(flag.Name); {
 		case !IsListed(flag.Name):
-			t.Errorf("add %s to internal/shared/istiodenv/table.go: %s", flag.Name, flag.Description)
+			t.Errorf("add %s to internal/resource/istiodenv/table.go: %s", flag.Name, flag.Description)
 		case variable.RetiredIn != 0:
 			t.Errorf("%s is listed as retired, but Istio reads it", flag.Name)
 		case variable.Default != "" && variable.Default != flag.DefaultValue:

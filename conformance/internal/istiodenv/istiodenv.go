@@ -1,1 +1,1 @@
-../../../internal/shared/istiodenv/istiodenv.go
+../../../internal/resource/istiodenv/istiodenv.go

@@ -1,1 +1,1 @@
-../../../internal/shared/istiodenv/table.go
+../../../internal/resource/istiodenv/table.go

@@ -1,1 +1,1 @@
-../../../internal/shared/protofields/protofields.go
+../../../internal/lib/protofields/protofields.go

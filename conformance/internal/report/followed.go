@@ -13,7 +13,7 @@ type Followed struct {
 	Messages *Messages `json:"messages,omitempty"` // nil: there were no predictions
 }
 
-// Calls compares the engine in audit/calls with Istio's own simulation.
+// Calls compares the engine in internal/trace/calls with Istio's own simulation.
 type Calls struct {
 	Proxies int `json:"proxies"`
 	Calls   int `json:"calls"` // that both judged

@@ -1,7 +1,7 @@
-// Package simulate compares audit/calls with Istio's traffic simulator (pilot/pkg/simulation). Both select
+// Package simulate compares internal/trace/calls with Istio's traffic simulator (pilot/pkg/simulation). Both select
 // the listener, filter chain, virtual host and route for a request, using the configuration that istiod sends.
 //
-// internal/calls is a symbolic link to audit/calls. Depending on the plugin's module instead would upgrade
+// internal/calls is a symbolic link to internal/trace/calls. Depending on the plugin's module instead would upgrade
 // the libraries that istiod's generator uses.
 package simulate
 

@@ -1,1 +1,1 @@
-../../../internal/shared/xdslist/delta.go
+../../../internal/results/xdslist/delta.go

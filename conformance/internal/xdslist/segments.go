@@ -1,1 +1,1 @@
-../../../internal/shared/xdslist/segments.go
+../../../internal/results/xdslist/segments.go

@@ -1,1 +1,1 @@
-../../../internal/shared/xdslist/sharing.go
+../../../internal/results/xdslist/sharing.go

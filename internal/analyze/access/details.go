@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
 
 // withToken starts the detail for a JWT. Its issuer follows.

@@ -8,17 +8,17 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
-	"github.com/mesh-audit/mesh-audit/audit/envoy"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/scope"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/model/injection"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
-	"github.com/mesh-audit/mesh-audit/internal/shared/injection"
-	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/envoy"
+	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/resource/unseen"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
 )
 
 // isAssumedServer reports whether nothing in a mesh shows that a host has pods; see unseen.ServerLabel.

@@ -12,17 +12,17 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/audit"
-	"github.com/mesh-audit/mesh-audit/audit/calls"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/audit/overlay"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/load/overlay"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
 )
 
 var documentName = regexp.MustCompile(`kind: (\w+)\nmetadata: \{.*?(?:namespace: ([\w-]+), )?\bname: ([\w.-]+)`)

@@ -1,8 +1,8 @@
 package change
 
 import (
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
 )
 
 // podsByClient counts the running pods of each workload. Unlike the clients of a comparison, it includes the added workloads.

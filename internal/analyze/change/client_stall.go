@@ -3,8 +3,8 @@ package change
 import (
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
 )
 
 const resolveClientStall = "If the server speaks first, give the clients a Service or ServiceEntry that has its address and a TCP port"

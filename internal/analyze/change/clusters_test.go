@@ -5,11 +5,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/audit"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
 )
 
 // installation returns a cluster's istiod, if it is a primary, and its east-west gateway, if it has a network of its own.

@@ -7,11 +7,11 @@ import (
 
 	security "istio.io/api/security/v1beta1"
 
-	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
 	"github.com/mesh-audit/mesh-audit/internal/dev/bigmesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 func TestConcurrentDiffAgreesWithOneCore(t *testing.T) {

@@ -8,12 +8,12 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/mesh-audit/mesh-audit/audit/envoy"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/sent"
-	"github.com/mesh-audit/mesh-audit/internal/predict/wds"
-	"github.com/mesh-audit/mesh-audit/internal/shared/background"
+	"github.com/mesh-audit/mesh-audit/internal/lib/background"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/envoy"
+	"github.com/mesh-audit/mesh-audit/internal/predict/sent"
+	"github.com/mesh-audit/mesh-audit/internal/predict/xds/wds"
 )
 
 // startContentChanges lists the Envoy fields that differ, for each change that names and parts do not

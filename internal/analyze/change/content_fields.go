@@ -15,8 +15,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/known/anypb"
 
-	"github.com/mesh-audit/mesh-audit/audit/fields"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/results/fields"
 )
 
 // fieldCache compares Envoy messages, with the result that fields.Changes has for their JSON. The conversion to JSON is expensive,

@@ -7,12 +7,12 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/calls"
-	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/traffic"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/predict/envoy"
+	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
 )
 
 // hostOf returns the host under which a request is reported. Short names of a Service share one host.

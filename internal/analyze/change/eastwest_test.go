@@ -3,8 +3,8 @@ package change_test
 import (
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
 
 // An east-west gateway serves every service. If a change to one of them altered all fingerprints, diff would trace the whole mesh.

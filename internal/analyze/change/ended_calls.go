@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
+	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
 )
 
 // endedCalls collects the ended calls of the saved traffic that would fail if they resumed.

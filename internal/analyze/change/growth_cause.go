@@ -4,12 +4,12 @@ import (
 	"context"
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
-	"github.com/mesh-audit/mesh-audit/internal/shared/bytecause"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/results/bytecause"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 const (

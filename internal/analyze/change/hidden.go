@@ -3,8 +3,8 @@ package change
 import (
 	"fmt"
 
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
 )
 
 // checkNewFault reports a request that already fails, and that would still fail after its old fault is repaired.

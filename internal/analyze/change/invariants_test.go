@@ -12,16 +12,16 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/audit"
-	"github.com/mesh-audit/mesh-audit/audit/calls"
-	"github.com/mesh-audit/mesh-audit/audit/explain"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/explain"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
-	editlist "github.com/mesh-audit/mesh-audit/internal/shared/edits"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
+	editlist "github.com/mesh-audit/mesh-audit/internal/resource/edits"
+	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
 )
 
 var (

@@ -8,7 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
+	"github.com/mesh-audit/mesh-audit/internal/results/xdslist"
 )
 
 // observedChange is a change with the samples on which it has the same causes.

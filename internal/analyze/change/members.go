@@ -6,7 +6,7 @@ import (
 	"unique"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
 )
 
 // setExample records the details of the request that a finding shows.

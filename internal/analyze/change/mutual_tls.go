@@ -3,8 +3,8 @@ package change
 import (
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
 )
 
 // gainsMutualTLS reports a request that failed only because the client's proxy sent plaintext, as to a host that its Sidecar omits.

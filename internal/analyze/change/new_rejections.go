@@ -5,13 +5,13 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/mesh-audit/mesh-audit/audit/cause"
-	"github.com/mesh-audit/mesh-audit/audit/follow"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/cause"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/rejected"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
-	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
+	"github.com/mesh-audit/mesh-audit/internal/resource/unseen"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
+	"github.com/mesh-audit/mesh-audit/internal/trace/follow"
+	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
 )
 
 // addRejections adds a finding for each setting that the selected proxies start to reject, unless it causes a reported failure.

@@ -4,8 +4,8 @@ import (
 	"cmp"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
 
 // nextSteps say how to decide an unknown outcome that has no advice of its own. Only a test can decide the other reasons.

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/traffic"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
 )
 
 // replayKey is equal for the simulated requests of one client that differ only in their path.

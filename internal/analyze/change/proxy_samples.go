@@ -1,8 +1,8 @@
 package change
 
 import (
-	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 )
 
 const (

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 )
 
 // categoriesAfterDeleting returns the categories of the findings for a host when an object is deleted.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
 )
 
 // renames has an entry for each input that removes a workload, with the inputs that add its successors.

@@ -5,7 +5,7 @@ import (
 	"sort"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
+	"github.com/mesh-audit/mesh-audit/internal/results/xdslist"
 )
 
 // proxyConfig is the predicted configuration of one proxy. It is the zero value if the proxy does not exist.

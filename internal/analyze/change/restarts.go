@@ -8,12 +8,12 @@ import (
 	"google.golang.org/protobuf/proto"
 	meshconfig "istio.io/api/mesh/v1alpha1"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/model/revisions"
-	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/resource/unseen"
 )
 
 // waitingPod is a pod that the change leaves running, although the head shows it with the proxy of its replacement.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 )
 
 // alignedWith returns the audit of a side. A saved report has what its release read from each istiod. If the pod template

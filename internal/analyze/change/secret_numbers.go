@@ -3,9 +3,9 @@ package change
 import (
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // hideSecretNumbers replaces the field values of one side that would state a placeholder number as a fact.

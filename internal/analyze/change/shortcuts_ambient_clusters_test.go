@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // Each edit in west leaves the proxies of the clients in east unchanged, so only the hash of the remote path can show it.

@@ -6,15 +6,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/audit"
-	"github.com/mesh-audit/mesh-audit/audit/lint"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/lint"
 	"github.com/mesh-audit/mesh-audit/internal/dev/bigmesh"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
-	shortcuts "github.com/mesh-audit/mesh-audit/internal/shared/edits"
-	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
+	shortcuts "github.com/mesh-audit/mesh-audit/internal/resource/edits"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/results/xdslist"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 

@@ -8,13 +8,13 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/scope"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
-	"github.com/mesh-audit/mesh-audit/internal/shared/yamltext"
+	"github.com/mesh-audit/mesh-audit/internal/lib/yamltext"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
 )
 
 // sidecarImports finds the egress hosts that would give clients back a service. Lint finds such hosts too, but it tests only

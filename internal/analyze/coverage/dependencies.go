@@ -1,9 +1,9 @@
 package coverage
 
 import (
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/load/idle"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
 
 // checkDNSProxy reports the ServiceEntry hosts that may stop resolving because a client no longer uses Istio's DNS proxy.

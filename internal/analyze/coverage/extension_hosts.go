@@ -6,12 +6,12 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/scope"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
 
 // extensionHost is a host that the settings of an EnvoyFilter or WasmPlugin name.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // checkExtensions covers edits to the filters that a proxy receives apart from its listeners (ECDS). Traces see only their names.

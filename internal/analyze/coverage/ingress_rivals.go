@@ -1,8 +1,8 @@
 package coverage
 
 import (
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
 
 // checkRivalIngresses visits the rules for the hosts that the base already serves.

@@ -3,11 +3,11 @@ package coverage
 import (
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
-	"github.com/mesh-audit/mesh-audit/internal/shared/inferencepool"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/resource/inferencepool"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // checkUnknownPickers reports a gateway that might lose the endpoint picker of an InferencePool, if the input does not name the picker.

@@ -3,8 +3,8 @@ package coverage
 import (
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
 
 // checkNodeLocalServices warns if requests to a Service start to depend on which nodes the scheduler selects.

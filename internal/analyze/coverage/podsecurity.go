@@ -1,8 +1,8 @@
 package coverage
 
 import (
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
 
 // checkPodSecurity covers the first workloads that need Istio's CNI plugin, if the input does not show whether sidecars use it.

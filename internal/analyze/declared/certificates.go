@@ -5,8 +5,8 @@ import (
 	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/tlssecret"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
 
 // newUncertifiedHosts returns a failure for each new host that is served only over HTTPS, and that its Certificate omits.

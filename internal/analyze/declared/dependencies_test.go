@@ -4,10 +4,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/declared"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
 
 func TestDependencies(t *testing.T) {

@@ -3,10 +3,10 @@ package declared
 import (
 	"cmp"
 
-	"github.com/mesh-audit/mesh-audit/audit/calls"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
 
 // newIngressRules checks the new hosts and paths of the Ingresses that a load balancer or another controller serves.

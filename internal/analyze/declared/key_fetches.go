@@ -2,7 +2,7 @@ package declared
 
 import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
 
 // KeyFetches returns the blocked JWKS requests that istiod sends for a RequestAuthentication only in the head mesh.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/reach"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
 )
 
 // Addresses has the addresses that workloads name. All must keep working after a change, except the doubtful ones.

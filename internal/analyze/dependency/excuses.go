@@ -5,12 +5,12 @@ import (
 
 	networking "istio.io/api/networking/v1alpha3"
 
-	"github.com/mesh-audit/mesh-audit/audit/hostname"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/scope"
-	"github.com/mesh-audit/mesh-audit/internal/shared/ignore"
-	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/ignore"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic/timeline"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
+	"github.com/mesh-audit/mesh-audit/internal/resource/hostname"
 )
 
 // Excuse is the reason why an omitted host fails no check.

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 )
 
 // Forwarder is a type of workload whose destinations change without a change to the workload, so no list of them stays complete.

@@ -9,10 +9,10 @@ import (
 
 	networking "istio.io/api/networking/v1alpha3"
 
-	"github.com/mesh-audit/mesh-audit/audit/hostname"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
+	"github.com/mesh-audit/mesh-audit/internal/resource/hostname"
 )
 
 // Hosts looks up the hosts and mesh-bound VirtualServices of one revision.

@@ -9,10 +9,10 @@ import (
 
 	"hash/maphash"
 
-	"github.com/mesh-audit/mesh-audit/audit/hostname"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
+	"github.com/mesh-audit/mesh-audit/internal/resource/hostname"
 )
 
 // Index has the dependencies of one mesh. It builds each part on first use, and is safe for concurrent use.

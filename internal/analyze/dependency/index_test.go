@@ -8,12 +8,12 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/mesh-audit/mesh-audit/audit/complete"
-	"github.com/mesh-audit/mesh-audit/audit/load"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/audit/saved"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/load/complete"
+	"github.com/mesh-audit/mesh-audit/internal/load/saved"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 const ledger = "ledger.billing.svc.cluster.local"

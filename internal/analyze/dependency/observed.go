@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic"
 )
 
 // Observation is a traffic record, matched to the mesh.

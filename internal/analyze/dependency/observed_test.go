@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 )
 
 // diff's verdict depends on Seen.Called, and suggest's Sidecars on the index.

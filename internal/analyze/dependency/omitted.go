@@ -8,13 +8,13 @@ import (
 
 	networking "istio.io/api/networking/v1alpha3"
 
-	"github.com/mesh-audit/mesh-audit/audit/follow"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/audit/scope"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
-	"github.com/mesh-audit/mesh-audit/internal/shared/ignore"
-	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/ignore"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic/timeline"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/trace/follow"
 )
 
 // SidecarCheck finds the hosts in use that a client would receive if no Sidecar applied to it.

@@ -6,9 +6,9 @@ import (
 
 	security "istio.io/api/security/v1beta1"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/audit/scope"
-	"github.com/mesh-audit/mesh-audit/internal/shared/labelindex"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
+	"github.com/mesh-audit/mesh-audit/internal/resource/labelindex"
 )
 
 // identity is a client that a policy names. Either part can be empty, which means any.

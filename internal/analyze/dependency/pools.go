@@ -1,8 +1,8 @@
 package dependency
 
 import (
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
 
 // poolRecords returns the Services that gateways need for their InferencePools, apart from the known pickers, which are callouts.

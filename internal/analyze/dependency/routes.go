@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"sync"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
 )
 
 // gatewayRecords returns the route destinations of each gateway, and the hosts that the proxy of a gateway or waypoint connects to.

@@ -1,9 +1,9 @@
 package dependency
 
 import (
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/scope"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
 )
 
 // Usage counts the services that the proxies of an audit receive, and those that they are known to use. It requires traffic data.

@@ -3,12 +3,12 @@ package hostreport
 import (
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
-	"github.com/mesh-audit/mesh-audit/internal/shared/hostxds"
-	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
-	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
+	"github.com/mesh-audit/mesh-audit/internal/resource/unseen"
+	"github.com/mesh-audit/mesh-audit/internal/results/hostxds"
+	"github.com/mesh-audit/mesh-audit/internal/results/xdslist"
 )
 
 // configsOf returns what each group receives for a host, by its ID. It omits the missing clusters that fail no known client's requests.

@@ -3,10 +3,10 @@ package hostreport
 import (
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/idle"
-	"github.com/mesh-audit/mesh-audit/internal/shared/hostxds"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/results/hostxds"
 )
 
 func describeHeadless(view *mesh.View, svc *mesh.Service) *result.HostHeadless {

@@ -11,15 +11,15 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/mesh-audit/mesh-audit/audit"
-	"github.com/mesh-audit/mesh-audit/audit/envoy"
-	"github.com/mesh-audit/mesh-audit/audit/explain"
-	"github.com/mesh-audit/mesh-audit/audit/input"
-	"github.com/mesh-audit/mesh-audit/audit/load"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/explain"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/hostreport"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/load/input"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
+	"github.com/mesh-audit/mesh-audit/internal/predict/envoy"
 )
 
 // recording is what istiod's generator sent to the proxies of a mesh.

@@ -11,12 +11,12 @@ import (
 	security "istio.io/api/security/v1beta1"
 	"istio.io/api/type/v1beta1"
 
-	"github.com/mesh-audit/mesh-audit/audit/complete"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/audit/scope"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load/complete"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
-	"github.com/mesh-audit/mesh-audit/internal/predict/wds"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
+	"github.com/mesh-audit/mesh-audit/internal/predict/xds/wds"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // Difference is a policy of a Service's pods that the Service's waypoint enforces differently.

@@ -8,10 +8,10 @@ import (
 	security "istio.io/api/security/v1beta1"
 	kyaml "sigs.k8s.io/yaml"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 func authorization(t *testing.T, text string) *security.AuthorizationPolicy {

@@ -8,14 +8,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/hostname"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/scope"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
+	"github.com/mesh-audit/mesh-audit/internal/resource/hostname"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // Images has the container images of each workload, by "namespace/name".

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/promotion"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 const manifests = `

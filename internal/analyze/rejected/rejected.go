@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit/calls"
-	"github.com/mesh-audit/mesh-audit/audit/cause"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/cause"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
 
 const (

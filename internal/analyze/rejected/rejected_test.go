@@ -4,11 +4,11 @@ import (
 	"maps"
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/audit"
-	"github.com/mesh-audit/mesh-audit/audit/cause"
-	"github.com/mesh-audit/mesh-audit/audit/follow"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/cause"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/rejected"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
+	"github.com/mesh-audit/mesh-audit/internal/trace/follow"
 )
 
 // Envoy's cluster.proto requires a dns_refresh_rate above 1 ms.

@@ -6,7 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	networking "istio.io/api/networking/v1alpha3"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 )
 
 // sourceMatch is what the matches of HTTP, TCP and TLS routes have in common.

@@ -9,15 +9,15 @@ import (
 
 	networking "istio.io/api/networking/v1alpha3"
 
-	"github.com/mesh-audit/mesh-audit/audit/hostname"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/scope"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/audit/xds/patch"
-	"github.com/mesh-audit/mesh-audit/audit/xds/run"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/model/patchcontext"
 	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
+	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
+	"github.com/mesh-audit/mesh-audit/internal/predict/xds/patch"
+	"github.com/mesh-audit/mesh-audit/internal/predict/xds/run"
+	"github.com/mesh-audit/mesh-audit/internal/resource/hostname"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // Rule is a route or traffic policy that a client's sidecar applies to its requests for a service.

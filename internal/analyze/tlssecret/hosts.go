@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/hostname"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/resource/hostname"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // Uncertified returns the routed hosts that no certificate of their servers covers, each with one of those Certificates.

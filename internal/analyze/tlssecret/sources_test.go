@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/tlssecret"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 )
 
 func manifest(apiVersion, kind, metadata, body string) string {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // Upgrade returns copies of the files in which each entry for a gap of an earlier release names the gaps that replace it.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // earlierEdits is a comparison with the inputs that releases before snapshot format 15 listed. Their files store digests of those.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 func isAccepted(entry Name, gap result.Gap, inputs ...result.Input) bool {
@@ -69,7 +69,7 @@ func TestGapWithoutObjectDependsOnTheEdits(t *testing.T) {
 func TestStoredCodesAreStillReported(t *testing.T) {
 	unused, root := maps.Clone(storedPhrases), os.DirFS("../../..")
 	delete(unused, "traffic-idle-client") // see UpgradeIdleClients
-	for _, pattern := range []string{"audit/*/*.go", "internal/*/*/*.go"} {
+	for _, pattern := range []string{"internal/*/*.go", "internal/*/*/*.go", "internal/*/*/*/*.go"} {
 		names, _ := fs.Glob(root, pattern) // the patterns are valid
 		for _, name := range names {
 			if strings.HasSuffix(name, "_test.go") || strings.Contains(name, "/accept/") {

@@ -10,11 +10,11 @@ import (
 	"path"
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/revision"
-	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/load/git/revision"
+	"github.com/mesh-audit/mesh-audit/internal/load/input"
 )
 
 // Load reads the files of a directory that count in a comparison. base and head are Git revisions, or empty.

@@ -6,12 +6,12 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
 	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 )
 
 var seeds = flag.Uint64("seeds", 0, "the number of random meshes, instead of the default")

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
+	"github.com/mesh-audit/mesh-audit/internal/results/xdslist"
 )
 
 // Acceptance files store the strings in this file, so their format must not change.

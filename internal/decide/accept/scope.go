@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/input"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 )
 

@@ -13,11 +13,11 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/dataplane"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
-	"github.com/mesh-audit/mesh-audit/internal/shared/reason"
-	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
+	"github.com/mesh-audit/mesh-audit/internal/results/reason"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
 
 // removals are the outcomes that no request to a port escapes, so a list of requests would narrow nothing.

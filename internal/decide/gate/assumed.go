@@ -6,10 +6,10 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
-	"github.com/mesh-audit/mesh-audit/internal/shared/reason"
-	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
-	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
+	"github.com/mesh-audit/mesh-audit/internal/resource/unseen"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
+	"github.com/mesh-audit/mesh-audit/internal/results/reason"
+	"github.com/mesh-audit/mesh-audit/internal/results/xdslist"
 )
 
 // withoutAssumed returns the part of a comparison that real proxies show. Only that part can fail a condition other than any.

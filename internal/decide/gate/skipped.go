@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // InvalidDocuments converts the blocking diagnostics to gaps, for a report that has no diagnostics of its own.

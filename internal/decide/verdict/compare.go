@@ -6,21 +6,21 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/mesh-audit/mesh-audit/audit"
-	"github.com/mesh-audit/mesh-audit/audit/calls"
-	"github.com/mesh-audit/mesh-audit/audit/explain"
-	"github.com/mesh-audit/mesh-audit/audit/input"
-	"github.com/mesh-audit/mesh-audit/audit/lint"
-	"github.com/mesh-audit/mesh-audit/audit/overlay"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/explain"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/lint"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/rejected"
 	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
-	"github.com/mesh-audit/mesh-audit/internal/shared/background"
-	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
+	"github.com/mesh-audit/mesh-audit/internal/lib/background"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
+	"github.com/mesh-audit/mesh-audit/internal/load/input"
+	"github.com/mesh-audit/mesh-audit/internal/load/overlay"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
+	"github.com/mesh-audit/mesh-audit/internal/resource/edits"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
+	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
 )
 
 // compare keeps a temporary outage from deciding the verdict. Unless that matters, it returns the comparison of the meshes

@@ -6,11 +6,11 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/revision"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
-	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
-	"github.com/mesh-audit/mesh-audit/internal/shared/yamltext"
+	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/lib/yamltext"
+	"github.com/mesh-audit/mesh-audit/internal/load/git/revision"
 )
 
 // locateEdits finds the first edit of each changed resource, if the working tree is compared with a Git revision.

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/audit/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic"
 )
 
 func TestMissingEndpointsHideNoFailure(t *testing.T) {

@@ -6,14 +6,14 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // state is how the check of one environment ended.

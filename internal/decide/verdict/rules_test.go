@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/audit/lint"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/lint"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 )

@@ -3,9 +3,9 @@ package verdict
 import (
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 )
 
 // omitAssumedServers gives the real proxies of a prediction the sizes and memory that the scope command reports.

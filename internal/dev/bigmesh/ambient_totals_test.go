@@ -4,9 +4,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/dev/bigmesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 )
 
 var mixedMesh = bigmesh.Shape{Namespaces: 6, Services: 24, Endpoints: 48, Shared: 2, Proxies: 6, Policies: 6, External: 2, Ztunnels: 3}

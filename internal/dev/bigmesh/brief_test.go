@@ -5,9 +5,9 @@ import (
 
 	gocmp "github.com/google/go-cmp/cmp"
 
-	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/dev/bigmesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 )
 
 // A brief answer is the whole one less what it leaves out: routes of namespaces

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/dev/bigmesh"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 )
 
 // The tests of sharing would pass without checking anything if the mesh lost one of these features.

@@ -53,7 +53,7 @@ func (r *release) compile(p platform) ([]byte, error) {
 	defer func() { _ = os.RemoveAll(dir) }()
 	out := filepath.Join(dir, binaryName)
 	flags := "-s -w -X github.com/mesh-audit/mesh-audit/plugin.released=" + r.version +
-		" -X github.com/mesh-audit/mesh-audit/internal/shared/project.Repository=" + r.repository
+		" -X github.com/mesh-audit/mesh-audit/internal/lib/project.Repository=" + r.repository
 	cmd := r.goCommand(p, "build", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags", flags, "-o", out)
 	if err := cmd.Run(); err != nil {
 		return nil, fmt.Errorf("build for %s: %w", p, err)

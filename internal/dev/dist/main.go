@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/internal/shared/project"
+	"github.com/mesh-audit/mesh-audit/internal/lib/project"
 )
 
 // platform is what an archive is built for.

@@ -55,7 +55,7 @@ func (r *release) notices(p platform) ([]byte, error) {
 	for _, title := range slices.Sorted(maps.Keys(texts)) {
 		out = fmt.Appendf(out, "\n==== https://pkg.go.dev/%s\n\n%s", title, texts[title])
 	}
-	bundle, err := os.ReadFile(filepath.Join(r.root, "internal/report/htmlreport/assets/report.min.js"))
+	bundle, err := os.ReadFile(filepath.Join(r.root, "report/htmlreport/assets/report.min.js"))
 	for _, match := range legalComment.FindAllSubmatch(bundle, -1) {
 		out = fmt.Appendf(out, "\n==== npm: %s", match[1])
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
-	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic/savedtraffic"
 	"github.com/mesh-audit/mesh-audit/plugin"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
-	shortcuts "github.com/mesh-audit/mesh-audit/internal/shared/edits"
+	shortcuts "github.com/mesh-audit/mesh-audit/internal/resource/edits"
 	"github.com/mesh-audit/mesh-audit/plugin"
 )
 

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"time"
 
-	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
-	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic/savedtraffic"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic/timeline"
 )
 
 // schedule selects days of a history. Day 0 is the first day of the data.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
-	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic/savedtraffic"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic/timeline"
 )
 
 // Metrics builds a file of saved traffic. Workloads and Services are written as "namespace/name".

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
+	"github.com/mesh-audit/mesh-audit/internal/results/xdslist"
 )
 
 // teamNamespaces have no Sidecars, so their scopes are the common one with overrides.

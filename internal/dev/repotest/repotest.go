@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/internal/shared/gitenv"
+	"github.com/mesh-audit/mesh-audit/internal/load/git/gitenv"
 )
 
 // Layout is the way in which a repository is deployed.

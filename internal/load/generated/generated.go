@@ -6,10 +6,10 @@ import (
 	"context"
 	"errors"
 
-	"github.com/mesh-audit/mesh-audit/audit/load"
-	"github.com/mesh-audit/mesh-audit/audit/overlay"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/load/overlay"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // Apply returns a copy of a mesh with the manifests applied, or the reason why the API server or Istio would reject one of them.

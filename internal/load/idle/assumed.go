@@ -4,8 +4,8 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit/complete"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load/complete"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // Inject returns, for each revision of a mesh, the idle pods that its injector makes of some pods without an owner.

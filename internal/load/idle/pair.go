@@ -4,13 +4,13 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit/load"
-	"github.com/mesh-audit/mesh-audit/audit/overlay"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/load/overlay"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // RunPair is Run for both sides of a comparison. A client has the same address in both. The head gets a gap for each

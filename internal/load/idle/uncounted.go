@@ -3,12 +3,12 @@ package idle
 import (
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	injectionlabels "github.com/mesh-audit/mesh-audit/internal/model/injection"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
-	injectionlabels "github.com/mesh-audit/mesh-audit/internal/shared/injection"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // deployers are custom resources that deploy manifests. Their manifests are either rendered or reported as a limitation.

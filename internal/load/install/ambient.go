@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // cniDefaults are the values of the cni chart that affect ambient mode.

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // primaryMembership returns the annotations that record a primary's multicluster values.

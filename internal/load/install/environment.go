@@ -7,8 +7,8 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/mesh-audit/mesh-audit/audit/load"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // resolveEnvironment replaces istiod's references to ConfigMaps of the input with their values.

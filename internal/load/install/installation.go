@@ -12,10 +12,10 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/resource/release"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // installation is the translation of one release or installer resource.

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // The expected results follow Istio's operator/pkg/render and operator/pkg/component.

@@ -6,8 +6,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/load/migrate"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 func TestMigrateAmbient(t *testing.T) {

@@ -3,8 +3,8 @@ package migrate
 import (
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // Before format 12, only these sentences identified the causes. They must not follow later changes of wording.

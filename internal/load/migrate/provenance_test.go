@@ -7,11 +7,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/mesh-audit/mesh-audit/audit/complete"
-	"github.com/mesh-audit/mesh-audit/audit/load"
-	"github.com/mesh-audit/mesh-audit/audit/saved"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/load/complete"
 	"github.com/mesh-audit/mesh-audit/internal/load/migrate"
+	"github.com/mesh-audit/mesh-audit/internal/load/saved"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 func manifestsIn(s *snapshot.Snapshot) map[snapshot.Key]snapshot.OwnerRef {

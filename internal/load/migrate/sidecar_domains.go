@@ -3,7 +3,7 @@ package migrate
 import (
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // correctSidecarDomains gives synthesized sidecars istiod's cluster domain. Before format 18, they always had the default one.

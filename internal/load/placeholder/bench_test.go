@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
 )
 

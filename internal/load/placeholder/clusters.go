@@ -3,7 +3,7 @@ package placeholder
 import (
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/internal/load"
 )
 
 // indexOtherClusters records the Services that another cluster of the mesh runs. A placeholder would hide the loss of those endpoints.

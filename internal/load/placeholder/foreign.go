@@ -10,12 +10,12 @@ import (
 	"k8s.io/utils/ptr"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
-	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
-	"github.com/mesh-audit/mesh-audit/internal/shared/edge"
+	"github.com/mesh-audit/mesh-audit/internal/resource/edge"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // foreignResources returns the Gateways of controllers other than Istio, and the routes that attach only to those.

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 	"sigs.k8s.io/yaml"
 )
 

@@ -1,8 +1,8 @@
 package placeholder
 
 import (
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/internal/shared/istiodenv"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/resource/istiodenv"
 )
 
 // identifiesIstiod reports whether only istiod is known to read an environment variable.

@@ -1,6 +1,6 @@
 package placeholder
 
-import "github.com/mesh-audit/mesh-audit/audit/snapshot"
+import "github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 
 // kind describes how the resources of one kind depend on what the input lacks. TestEveryKindHasAnEntry keeps the table complete.
 type kind struct {

@@ -12,11 +12,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/shared/release"
-	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
+	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
+	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/resource/release"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // unit is a file or chart whose namespace is chosen at installation, as with "kubectl apply -n" or "helm install -n".

@@ -6,12 +6,12 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
-	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+	"github.com/mesh-audit/mesh-audit/internal/resource/release"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // Moves returns the resources that a change removes from the input, but that might still be deployed. It also returns

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/audit/load"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
-	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+	"github.com/mesh-audit/mesh-audit/internal/resource/release"
 )
 
 func manifest(apiVersion, kind, name, body string) string {

@@ -11,10 +11,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/mesh-audit/mesh-audit/audit/load"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	revisionmodel "github.com/mesh-audit/mesh-audit/internal/model/revisions"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // configChange is the mesh configuration that some proxies have before and after a change.

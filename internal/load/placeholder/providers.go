@@ -17,11 +17,11 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 	"sigs.k8s.io/yaml"
 
-	"github.com/mesh-audit/mesh-audit/audit/load"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // provider is a CUSTOM policy's reference to an extension provider.

@@ -14,13 +14,13 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 	"github.com/mesh-audit/mesh-audit/internal/load/idle"
+	"github.com/mesh-audit/mesh-audit/internal/model/injection"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
-	"github.com/mesh-audit/mesh-audit/internal/shared/injection"
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
-	"github.com/mesh-audit/mesh-audit/internal/shared/unseen"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/resource/unseen"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // Injection selects the namespaces without injection labels in which a sidecar can be assumed.

@@ -2,8 +2,8 @@ package placeholder
 
 import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // WaypointGaps reports the waypoints that select an unknown revision in head. Only the selected istiod deploys a Gateway.

@@ -21,7 +21,7 @@ import (
 	"k8s.io/client-go/transport/spdy"
 	"k8s.io/streaming/pkg/httpstream"
 
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 )
 
 // Dial opens one TCP connection through the URL of a pod's portforward subresource.

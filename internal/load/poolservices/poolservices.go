@@ -14,11 +14,11 @@ import (
 	"k8s.io/utils/ptr"
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
-	"github.com/mesh-audit/mesh-audit/audit/gatewayapi"
-	"github.com/mesh-audit/mesh-audit/audit/load"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/shared/inferencepool"
+	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/model/gatewayapi"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/resource/inferencepool"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // HasPools reports whether a list has an InferencePool of the stable API.

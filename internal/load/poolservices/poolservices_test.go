@@ -7,9 +7,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
 
-	"github.com/mesh-audit/mesh-audit/audit/load"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/poolservices"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 const manifests = `

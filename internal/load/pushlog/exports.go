@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"regexp"
 
-	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
+	"github.com/mesh-audit/mesh-audit/internal/lib/shell"
 )
 
 // exportMarker is the part of pushMarker without spaces, which YAML can fold and editors can replace.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 )
 
 // Limits of a log.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 type argoHelm struct {

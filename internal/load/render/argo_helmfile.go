@@ -10,7 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // Each installation defines its own helmfile plugin. These patterns match the usual ways to pass options to one, as NAME=VALUE.

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/mesh-audit/mesh-audit/internal/load/git/gitcache"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
-	"github.com/mesh-audit/mesh-audit/internal/shared/gitcache"
-	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+	"github.com/mesh-audit/mesh-audit/internal/resource/release"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // remotes caches the normalized URLs of each checkout's Git remotes.

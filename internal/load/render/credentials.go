@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/revision"
+	"github.com/mesh-audit/mesh-audit/internal/load/git/revision"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 

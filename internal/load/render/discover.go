@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // ErrValuesWithoutChart is the error for values files that would have no effect.

@@ -11,7 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/appset"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+	"github.com/mesh-audit/mesh-audit/internal/resource/release"
 )
 
 const fluxOperatorGroup = "fluxcd.controlplane.io"

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/background"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/download"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/background"
 )
 
 // Limits for following references. A chart can generate new Applications without end.

@@ -15,7 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helmfile"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // changesMesh matches the hooks whose effect no manifest shows.

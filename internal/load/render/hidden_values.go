@@ -11,12 +11,12 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/fields"
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
-	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+	"github.com/mesh-audit/mesh-audit/internal/resource/release"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
+	"github.com/mesh-audit/mesh-audit/internal/results/fields"
 )
 
 // hiddenValue is a Helm value that is encrypted or comes from a Secret. Charts see only its placeholder,

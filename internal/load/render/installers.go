@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/shell"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 )
 
 // Installer is a file that installs Helm charts with a tool whose settings are not evaluated.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/reconciler"
-	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+	"github.com/mesh-audit/mesh-audit/internal/resource/reconciler"
+	"github.com/mesh-audit/mesh-audit/internal/resource/release"
 )
 
 // deployedSet is what one Flux resource or Argo CD Application deploys.

@@ -9,10 +9,10 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/shell"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/terraform"
-	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
 )
 
 // literalRelease is what a helm command or a Terraform resource shows of a release. init copies it to the settings.

@@ -5,10 +5,10 @@ import (
 	"os"
 	"regexp"
 
+	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/load/git/gitignore"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/gitignore"
-	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
 // LocalFiles are the files and directories of a work tree that neither a controller nor CI can read, by source.Path.Key.

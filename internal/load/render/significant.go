@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // isMeshDocument reports a resource that affects the mesh, or that deploys other resources.

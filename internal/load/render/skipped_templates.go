@@ -4,11 +4,11 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
-	"github.com/mesh-audit/mesh-audit/internal/shared/release"
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/resource/release"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 var mayDeployRoutes = regexp.MustCompile(trafficGroups + `|(?m)^kind: *["']?(Application(Set)?|HelmRelease|Kustomization)\b`)

@@ -7,8 +7,8 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
-	"github.com/mesh-audit/mesh-audit/internal/shared/release"
+	"github.com/mesh-audit/mesh-audit/internal/resource/release"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // maxSwitches limits how often a release is rendered again in search of the value that enables it.

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/internal/load/git/gitignore"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
-	"github.com/mesh-audit/mesh-audit/internal/shared/gitignore"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // binding is a value that a file might give to a template. The tool that connects them is unknown, so they are matched by name.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 const declareRelease = "Use --values, or add the chart to the \"releases\" list in .mesh-audit.yaml."

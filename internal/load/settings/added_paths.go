@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit/input"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/load/git/gitignore"
+	"github.com/mesh-audit/mesh-audit/internal/load/input"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/gitignore"
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
 // added returns the paths that the head's settings list under a key, and the base's do not.

@@ -4,9 +4,9 @@ import (
 	"path"
 	"slices"
 
+	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
-	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
 // adoptIstiodValues also renders the base with the first istiod releases of the settings, if they only name values files that the

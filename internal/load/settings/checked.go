@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/complete"
-	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/load/complete"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 )
 

@@ -5,8 +5,8 @@ import (
 	"os"
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit/input"
-	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
+	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
+	"github.com/mesh-audit/mesh-audit/internal/load/input"
 )
 
 // fromCheckout uses the settings file of a side that is a separate checkout.

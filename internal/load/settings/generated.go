@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit/input"
+	"github.com/mesh-audit/mesh-audit/internal/load/input"
 )
 
 // generatedKeys select and render the manifests. The command of --render replaces them.

@@ -3,7 +3,7 @@ package settings
 import (
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit/input"
+	"github.com/mesh-audit/mesh-audit/internal/load/input"
 )
 
 // knownHostKey lists hosts for --allow-network=known. A comparison always reads it from the base,

@@ -8,8 +8,8 @@ import (
 	yaml "go.yaml.in/yaml/v3"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
-	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 func (f *File) setReleases(node *yaml.Node) error {

@@ -8,9 +8,9 @@ import (
 
 	yaml "go.yaml.in/yaml/v3"
 
-	"github.com/mesh-audit/mesh-audit/audit/input"
-	"github.com/mesh-audit/mesh-audit/audit/load"
-	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
+	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
+	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/load/input"
 )
 
 // setRemotes reads the key remote: a map from cluster IDs to paths, or values of the form NAME=PATH.

@@ -4,9 +4,9 @@ import (
 	"os"
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit/load"
+	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
+	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
-	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // LoadAbove reads the nearest settings file in or above a directory, within its Git repository. Without one, it is like Load.

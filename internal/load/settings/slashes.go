@@ -3,7 +3,7 @@ package settings
 import (
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
+	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
 )
 
 // withSlashes converts the value of a key if it is a path. It does so on every system, because they share the settings file.

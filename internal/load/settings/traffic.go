@@ -11,11 +11,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/lib/shell"
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/shell"
-	"github.com/mesh-audit/mesh-audit/internal/shared/timeline"
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic/timeline"
 )
 
 // TrafficKey lists the files with the traffic data of an environment.

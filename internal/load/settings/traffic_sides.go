@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/load/savedtraffic"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic/savedtraffic"
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
 // readTraffic reads the files of the traffic setting for a comparison.

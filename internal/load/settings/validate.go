@@ -10,9 +10,9 @@ import (
 	"github.com/bmatcuk/doublestar/v4"
 	"k8s.io/apimachinery/pkg/util/validation"
 
-	"github.com/mesh-audit/mesh-audit/audit"
-	"github.com/mesh-audit/mesh-audit/audit/input"
+	"github.com/mesh-audit/mesh-audit/internal/load/input"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 )
 
 // SuggestedAcceptedDir is the directory that messages propose for accepted changes.

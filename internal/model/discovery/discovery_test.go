@@ -3,10 +3,10 @@ package discovery_test
 import (
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 	"github.com/mesh-audit/mesh-audit/internal/model/discovery"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 func TestUnread(t *testing.T) {

@@ -3,8 +3,8 @@ package inventory_test
 import (
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 func service(namespace, name string) snapshot.Key {

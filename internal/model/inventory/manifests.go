@@ -1,6 +1,6 @@
 package inventory
 
-import "github.com/mesh-audit/mesh-audit/audit/snapshot"
+import "github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 
 // ShowSameManifests reports whether both inputs, or neither, would include Secret sources and application ConfigMaps.
 // Clusters and older snapshot files can lack them, so their absence is not a deletion.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/hostname"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/resource/hostname"
 )
 
 // Hosts resolves names and addresses to the hosts of one revision: its services and mesh-bound VirtualServices.

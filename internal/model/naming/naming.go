@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 )
 
 // Resolver resolves names in one mesh. It builds each index on first use, and is safe for concurrent use.

@@ -4,7 +4,7 @@ package patchcontext
 import (
 	networking "istio.io/api/networking/v1alpha3"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 )
 
 // Selects reports whether istiod can apply a patch with a context to a kind of proxy.

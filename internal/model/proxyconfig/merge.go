@@ -9,8 +9,8 @@ import (
 	meshconfig "istio.io/api/mesh/v1alpha1"
 	"k8s.io/apimachinery/pkg/labels"
 
-	"github.com/mesh-audit/mesh-audit/audit/validation"
-	"github.com/mesh-audit/mesh-audit/internal/shared/yamlproto"
+	"github.com/mesh-audit/mesh-audit/internal/model/yamlproto"
+	"github.com/mesh-audit/mesh-audit/internal/resource/validation"
 )
 
 // Default returns the settings that every proxy starts from (Istio pkg/config/mesh/mesh.go).

@@ -7,8 +7,8 @@ import (
 	networking "istio.io/api/networking/v1beta1"
 	istiotype "istio.io/api/type/v1beta1"
 
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/model/proxyconfig"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // The precedence is that of EffectiveProxyConfig in Istio's pilot/pkg/model/proxy_config.go.

@@ -8,7 +8,7 @@ import (
 	meshconfig "istio.io/api/mesh/v1alpha1"
 	"k8s.io/apimachinery/pkg/labels"
 
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // Variable is the environment variable in which the injector passes the settings to a proxy.

@@ -8,9 +8,9 @@ import (
 
 	networking "istio.io/api/networking/v1alpha3"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // WhyUnbound explains why a list of Gateway references names none of the Gateways that a proxy serves.

@@ -3,8 +3,8 @@ package routespec
 import (
 	"strconv"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 )
 
 // ServesPort reports whether services have the names of a virtual host, and whether one of them has the port of its route configuration.

@@ -1,9 +1,9 @@
 package cost
 
 import (
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/predict/wds"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/xds/wds"
 )
 
 // AddAmbient records a list of workloads or ztunnel policies that several proxies receive.

@@ -9,12 +9,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/mesh-audit/mesh-audit/audit"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/audit/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 	"github.com/mesh-audit/mesh-audit/internal/predict/cost"
-	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
+	"github.com/mesh-audit/mesh-audit/internal/resource/edits"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 func predict(t *testing.T, snap *snapshot.Snapshot, brief bool) *result.Audit {

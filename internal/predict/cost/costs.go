@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
 )
 

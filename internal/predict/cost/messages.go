@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/mesh-audit/mesh-audit/audit/envoy"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/envoy"
+	"github.com/mesh-audit/mesh-audit/internal/results/xdslist"
 )
 
 // The limits of one gRPC message. istiod sends all resources of a type in one response.

@@ -1,8 +1,8 @@
 package cost
 
 import (
-	"github.com/mesh-audit/mesh-audit/internal/shared/edits"
-	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
+	"github.com/mesh-audit/mesh-audit/internal/resource/edits"
+	"github.com/mesh-audit/mesh-audit/internal/results/xdslist"
 )
 
 // sharedTransfers applies a list of transfers once for all consecutive scopes that have it. Scopes without a Sidecar

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/diff"
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/hostxds"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/diff"
+	"github.com/mesh-audit/mesh-audit/internal/results/hostxds"
 )
 
 // Of returns nil if no proxy receives any configuration for the host. It calls configOf once for each group.

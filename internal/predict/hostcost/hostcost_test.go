@@ -3,10 +3,10 @@ package hostcost_test
 import (
 	"testing"
 
-	"github.com/mesh-audit/mesh-audit/audit/mesh"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/predict/hostcost"
-	"github.com/mesh-audit/mesh-audit/internal/shared/hostxds"
+	"github.com/mesh-audit/mesh-audit/internal/results/hostxds"
 )
 
 func TestOf(t *testing.T) {

@@ -2,7 +2,7 @@ package proxymem
 
 import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/shared/xdslist"
+	"github.com/mesh-audit/mesh-audit/internal/results/xdslist"
 )
 
 // Counter counts the outbound resources of many scopes, and reads the resources that they share only once.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/envoy"
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/predict/envoy"
 )
 
 // Error is the largest relative error of the start-up estimate.

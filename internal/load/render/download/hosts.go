@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 var hostPattern = regexp.MustCompile(`^(?:git::)?(?:[a-z][a-z0-9+.-]*://)?(?:[^/?#]*@)?(\[[0-9a-f:.]+\]|[\w.-]+)(:\d+)?(?:[/:?#]|$)`)

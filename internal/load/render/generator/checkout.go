@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/revision"
-	"github.com/mesh-audit/mesh-audit/internal/shared/gitenv"
+	"github.com/mesh-audit/mesh-audit/internal/load/git/gitenv"
+	"github.com/mesh-audit/mesh-audit/internal/load/git/revision"
 )
 
 // checkOut copies a revision of the current repository to a temporary directory.

@@ -10,7 +10,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 )
 
 const (

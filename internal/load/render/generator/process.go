@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mesh-audit/mesh-audit/internal/shared/gitenv"
-	"github.com/mesh-audit/mesh-audit/internal/shared/textui"
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/load/git/gitenv"
 )
 
 const (

@@ -15,10 +15,10 @@ import (
 	"helm.sh/helm/v4/pkg/ignore"
 	"sigs.k8s.io/yaml"
 
+	"github.com/mesh-audit/mesh-audit/internal/lib/background"
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/download"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/background"
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
 // Limits for a chart with its dependencies. Links can make a small repository expand without end.

@@ -15,8 +15,8 @@ import (
 	"helm.sh/helm/v4/pkg/strvals"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
 // Values are the user's values for a release.

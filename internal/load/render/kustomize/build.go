@@ -15,10 +15,10 @@ import (
 	"sigs.k8s.io/kustomize/api/types"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/download"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
 )
 
 // Build describes one build.

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/internal/shared/gitenv"
+	"github.com/mesh-audit/mesh-audit/internal/load/git/gitenv"
 )
 
 // Kustomize passes the text of a remote base to the first git program on the PATH, without checking it. A remote base can name

@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/effect"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // available lists the resources that a kustomization can refer to, under every name that they have had.

@@ -12,8 +12,8 @@ import (
 	"sigs.k8s.io/kustomize/api/types"
 	kyaml "sigs.k8s.io/kustomize/kyaml/yaml"
 
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
 // maxKustomizations limits one build, because links can multiply directories.

@@ -10,9 +10,9 @@ import (
 
 	yaml "go.yaml.in/yaml/v3"
 
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/download"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
 )
 
 // withheldPrefix starts the text that replaces a response. The text is no resource or patch, but is valid in a generator.

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 )
 
 const errIgnored = hiddenFile("Git ignores the file, so a comparison of revisions does not read it")

@@ -15,8 +15,8 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
-	"github.com/mesh-audit/mesh-audit/internal/shared/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
+	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 )
 
 // ErrOutside is the error for a path that leaves the repository.

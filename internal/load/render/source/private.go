@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
+	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
 )
 
 // ErrGitDirectory is the error for a path that leads to Git's own files. Their configuration can contain a token.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mesh-audit/mesh-audit/internal/shared/slashpath"
+	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
 )
 
 // Staged has edits of the files on disk that are not written yet. A nil value has none.

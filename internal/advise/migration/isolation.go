@@ -1,0 +1,146 @@
+package migration
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"google.golang.org/protobuf/proto"
+	security "istio.io/api/security/v1beta1"
+
+	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
+	"github.com/mesh-audit/mesh-audit/internal/predict/xds/wds"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/trace/netpol"
+)
+
+// keepIsolationAtWaypoint denies the clients that NetworkPolicies keep from a Service. The policies themselves no longer can,
+// because the client connects to a waypoint that serves other Services too, and the pods see only that waypoint.
+// Clients that share a service account cannot be separated in this way, which the verification then reports.
+func (d *draft) keepIsolationAtWaypoint(step *Step, svc *service, withEgressPolicy []*workload) {
+	bound := svc.waypoint()
+	if len(svc.backends) == 0 || bound != nil && !policycopy.IsGenerated(bound.Meta) {
+		return
+	}
+	server := svc.backends[0]
+	ports := svc.tcpPorts(server)
+	var rules []*security.Rule
+	for _, port := range ports {
+		denied := []*security.Source{d.deniedByIngress(server, port.Target), d.deniedByEgress(withEgressPolicy, server, port.Target)}
+		for _, source := range filter(denied, func(s *security.Source) bool { return s != nil }) {
+			rule := sourceRule(source)
+			if len(ports) > 1 {
+				rule.To = []*security.Rule_To{{Operation: &security.Operation{Ports: []string{strconv.Itoa(port.Service)}}}}
+			}
+			rules = append(rules, rule)
+		}
+	}
+	if len(rules) > 0 {
+		meta := d.newMeta("AuthorizationPolicy", svc.Namespace, svc.Name+"-network-isolation")
+		step.recordCopy(meta.Key(), d.originOfAddresses(svc.Namespace, rules))
+		d.create(step, meta, object{"targetRefs": targetRefs(svc.Name), "action": "DENY", "rules": rules})
+		d.isolated = append(d.isolated, svc)
+	}
+}
+
+// deniedByIngress returns the identities that no ingress rule admits to a port, or nil if the port is open to all pods.
+func (s *survey) deniedByIngress(server *workload, port int) *security.Source {
+	policies := s.isolating(ingress, server)
+	var peers []networkPeer
+	for _, p := range policies {
+		for _, rule := range filter(p.Spec.Ingress, func(r ingressRule) bool { return netpol.IncludesPort(r.Ports, server.pod, port) }) {
+			if len(rule.From) == 0 {
+				return nil
+			}
+			peers = append(peers, rule.From...)
+		}
+	}
+	matches := s.network.PeerTest(server.Namespace, peers)
+	admits := func(p netpol.Peer) bool { return len(peers) > 0 && matches(p) }
+	source := &security.Source{}
+	deniesSome := !admits(netpol.UnlabeledPod())
+	for i := 0; len(policies) > 0 && i < len(s.snap.Namespaces); i++ {
+		name := s.snap.Namespaces[i].Name
+		allowed := filter(s.inNamespace[name], func(w *workload) bool { return admits(w.peer()) })
+		futurePod := netpol.Peer{Pod: &snapshot.Pod{Meta: snapshot.Meta{Namespace: name}, Assumed: true}}
+		if len(allowed) == len(s.inNamespace[name]) && admits(futurePod) {
+			source.NotNamespaces = append(source.NotNamespaces, name)
+			continue
+		}
+		deniesSome = true
+		source.NotPrincipals = append(source.NotPrincipals, principalsOf(allowed)...)
+	}
+	switch {
+	case len(policies) == 0 || !deniesSome:
+		return nil
+	case proto.Size(source) == 0:
+		source.Principals = []string{"*"}
+	}
+	return source
+}
+
+// deniedByEgress returns the identities whose egress policies exclude a port, or nil if there are none.
+func (s *survey) deniedByEgress(clients []*workload, server *workload, port int) *security.Source {
+	to := server.peer()
+	to.Pod = new(*to.Pod) // stands for all replicas, so a pod's access to itself does not apply
+	isDenied := func(w *workload) bool {
+		decision := s.network.Evaluate(netpol.Connection{From: w.peer(), To: to, Port: port})
+		return decision.Verdict == netpol.Denied && decision.Egress
+	}
+	denied := filter(clients, func(client *workload) bool {
+		sharesAccess := func(w *workload) bool {
+			return w.account() == client.account() && w.role != outsideMesh && !isDenied(w)
+		}
+		return client.role != outsideMesh && !slices.ContainsFunc(s.inNamespace[client.Namespace], sharesAccess)
+	})
+	if len(denied) == 0 {
+		return nil
+	}
+	return &security.Source{Principals: principalsOf(denied)}
+}
+
+func principalsOf(workloads []*workload) (principals []string) {
+	for _, w := range workloads {
+		if w.role != outsideMesh {
+			principals = append(principals, w.identity().principal())
+		}
+	}
+	return distinct(principals)
+}
+
+// checkContainerPorts records the declared ports that a tunnel opens to new clients. The comparison covers only the ports of Services.
+func (d *draft) checkContainerPorts(cause *snapshot.NetworkPolicy, server *workload, clients []*workload) {
+	for _, port := range filter(server.pod.Ports, server.hasNoService) {
+		for _, client := range clients {
+			decision := d.network.Evaluate(netpol.Connection{From: client.peer(), To: server.peer(), Port: port.Port})
+			isOpened := decision.Verdict == netpol.Denied && d.tunnels(client, server) && server.mayAuthorize(client.identity(), port.Port)
+			mover := cmp.Or(filter([]*workload{server, client}, d.moves)...)
+			if isOpened && mover != nil {
+				d.losses = append(d.losses, failure{
+					namespace: mover.Namespace, request: requestKey{host: server.String(), port: port.Port},
+					Reason: Reason{
+						State: NeedsDecision, Object: cause.Ref(), Remedy: "Deny that port in an AuthorizationPolicy.",
+						Text: fmt.Sprintf("Allowing port 15008 also opens port %d of %s to clients such as %s.", port.Port, server, client),
+					},
+				})
+			}
+		}
+	}
+}
+
+// mayAuthorize is false if the workload's AuthorizationPolicies keep a client from a port.
+func (w *workload) mayAuthorize(client identity, port int) bool {
+	isAllowed := !slices.ContainsFunc(w.policies, (*policy).allows)
+	for _, p := range w.policies {
+		for _, rule := range filter(p.authorization.GetRules(), client.mayMatch) {
+			applies := includesPort(rule, port)
+			alwaysDenies := p.denies() && wds.CanEnforce(rule) && !hasOtherConditions(rule)
+			if applies && alwaysDenies {
+				return false
+			}
+			isAllowed = isAllowed || applies && p.allows()
+		}
+	}
+	return isAllowed
+}

@@ -1,0 +1,100 @@
+package suggest
+
+import (
+	"cmp"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/shell"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/resource/reconciler"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+)
+
+// HidesUnused reports whether the note makes unused Services private. Requests from sidecars then still arrive, as passthrough.
+func (n *Note) HidesUnused() bool { return n.hidesUnused }
+
+// StepsWithoutCommand returns the steps that Commands does not perform.
+func (n *Note) StepsWithoutCommand() []string {
+	return slices.DeleteFunc(slices.Clone(n.Steps), func(step string) bool { return slices.Contains(n.commandSteps, step) })
+}
+
+// annotateCommand is a kubectl command for some Services of one namespace.
+type annotateCommand struct {
+	namespace string
+	overwrite bool // they have the annotation, so a rollback must restore it instead of removing it
+	services  []string
+}
+
+func (c *annotateCommand) line(kubectl string) string {
+	args := slices.Concat([]string{"svc", "-n", c.namespace}, c.services)
+	if c.overwrite {
+		args = append(args, "--overwrite")
+	}
+	return kubectl + " " + shell.Join(args...) + " " + exportToAnnotation + "=."
+}
+
+// hideNote makes some Services private, in one change.
+func (a *advisor) hideNote(refs []result.Ref) candidate {
+	subject := textui.Count(len(refs), "unused Service", "unused Services")
+	c := candidate{Note{
+		Kind: ExportTo, name: "exportTo on " + subject, Title: "Hide " + subject, hidesUnused: true,
+		Risk: "Remove the annotation before you route to such a Service, or add its pods to the mesh.",
+	}, withOwnServices(a.snap)}
+	var commands []annotateCommand
+	for _, ref := range refs {
+		step := exportService(c.snap, ref, nil)
+		c.Steps = append(c.Steps, step)
+		service := &snapshot.Find(a.snap.Services, inventory.KeyOf(ref)).Meta
+		if !a.isInCluster(service) || revertsAnnotation(service) {
+			continue
+		}
+		c.commandSteps = append(c.commandSteps, step)
+		commands = addToCommands(commands, service)
+	}
+	for i := range commands {
+		c.Commands = append(c.Commands, commands[i].line(cmp.Or(a.Annotate, "kubectl annotate")))
+	}
+	return c
+}
+
+func addToCommands(commands []annotateCommand, service *snapshot.Meta) []annotateCommand {
+	overwrite := hasExportTo(service)
+	i := slices.IndexFunc(commands, func(c annotateCommand) bool { return c.namespace == service.Namespace && c.overwrite == overwrite })
+	if i < 0 {
+		return append(commands, annotateCommand{service.Namespace, overwrite, []string{service.Name}})
+	}
+	commands[i].services = append(commands[i].services, service.Name)
+	return commands
+}
+
+func hasExportTo(service *snapshot.Meta) bool {
+	_, found := service.Annotations[exportToAnnotation]
+	return found
+}
+
+// revertsAnnotation reports whether the tool that deploys a Service would undo kubectl annotate.
+// A Flux Kustomization removes the fields that kubectl sets. Helm and Argo CD only restore the fields of their own manifests.
+func revertsAnnotation(service *snapshot.Meta) bool {
+	return service.ManagedBy != nil && (service.ManagedBy.Kind == reconciler.FluxKustomization || hasExportTo(service))
+}
+
+// isInCluster is false for a Service from a repository. The output of kubectl get has UIDs, or running pods in the same file.
+func (a *advisor) isInCluster(service *snapshot.Meta) bool {
+	isWritten := slices.ContainsFunc(a.Manifests, func(object runtime.Object) bool {
+		s, ok := object.(*corev1.Service)
+		isSame := ok && s.Namespace == service.Namespace && s.Name == service.Name
+		return isSame && s.UID == ""
+	})
+	if !isWritten {
+		return a.snap.Running()
+	}
+	sameFile := snapshot.Snapshot{
+		Pods: slices.DeleteFunc(slices.Clone(a.snap.Pods), func(pod snapshot.Pod) bool { return pod.Source.File != service.Source.File }),
+	}
+	return sameFile.Running()
+}

@@ -1,0 +1,92 @@
+package suggest
+
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
+)
+
+// proposer turns drafts into verified and measured proposals.
+type proposer struct {
+	*drafter
+	verifier *verifier
+	risks    *riskAssessor
+	verified []*draft
+}
+
+func newProposer(r *invocation, ev *evidence, omitted omissions) *proposer {
+	return &proposer{
+		drafter:  &drafter{invocation: r, requirements: newRequirements(ev, omitted)},
+		verifier: newVerifier(r, ev),
+		risks:    newRiskAssessor(ev.baseline, !r.NoHostNames),
+	}
+}
+
+// verification is what a Sidecar must keep unchanged.
+type verification int
+
+const (
+	configurationOnly verification = iota // enough for Sidecars that are only measured
+	configurationAndRequests
+)
+
+// proposeSidecars drafts, verifies, measures and selects the Sidecars.
+func (p *proposer) proposeSidecars(depth verification) error {
+	if err := p.begin("drafting Sidecars"); err != nil {
+		return err
+	}
+	all, err := p.drafts()
+	if err != nil {
+		return err
+	}
+	for _, d := range all {
+		d.inheritAcknowledgments()
+	}
+	applied, err := p.verify(all, depth)
+	if err != nil {
+		return err
+	}
+	drafts := slices.DeleteFunc(slices.Clone(all), isRejected)
+	if len(drafts) > 0 && depth == configurationAndRequests {
+		objections, err := p.traceRequests(drafts, applied)
+		if err != nil {
+			return err
+		}
+		again := p.answerObjections(objections, drafts)
+		if again {
+			return p.proposeSidecars(depth)
+		}
+	}
+	if p.Canary == "" && p.undoRejectedSplits(all) {
+		return p.proposeSidecars(depth)
+	}
+	p.verified = slices.DeleteFunc(all, isRejected)
+	if err := p.chooseDeliverable(p.measure(p.verified, applied.Audit)); err != nil {
+		return err
+	}
+	p.report.applied = func() (*audit.Computation, error) {
+		if len(p.report.Proposals) == len(drafts) {
+			return applied, nil
+		}
+		config := withSidecars(p.config(), p.report.proposedSidecars())
+		return audit.Compute(p.snap.WithCluster(p.home.RemoteName(), config), audit.Options{Brief: true, Sizes: true})
+	}
+	return nil
+}
+
+// traceRequests rejects the drafts that change a known request, and returns diff's objections.
+func (p *proposer) traceRequests(drafts []*draft, applied *audit.Computation) ([]objection, error) {
+	wait := p.startAhead(p.prepareLevels)
+	defer wait()
+	if err := p.verifyRequests(drafts, applied); err != nil {
+		return nil, err
+	}
+	return p.verifier.objections(applied)
+}
+
+func (r *Report) proposedSidecars() (list []sidecar) {
+	for i := range r.Proposals {
+		list = append(list, r.Proposals[i].sidecar)
+	}
+	return list
+}

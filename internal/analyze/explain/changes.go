@@ -1,0 +1,100 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/cause"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/trace/follow"
+)
+
+// Limits on the explanations in one diff.
+const (
+	minExplained     = 10 // in a mesh of any size; more than the text report lists by default
+	maxExplained     = 1000
+	maxExplainedWork = 500_000 // see follow.Follower.Work
+)
+
+// Failures sets Why for the new failures of a diff, by explaining their requests in the head mesh.
+// It reuses the proxy configurations of the audit, which can be nil. If there are too many failures
+// to explain, it returns a gap with the number of those that it skipped.
+func Failures(head *mesh.Mesh, audit *result.Audit, changes []result.CallChange) []result.Gap {
+	ways, explained, skipped := follow.FromAudit(head, audit), 0, 0
+	causes := cause.New(head, ways)
+	for i := range changes {
+		c := &changes[i]
+		if c.Fate != result.CallFails && (c.Fate != result.CallUnreachable || c.Why != nil) {
+			continue
+		}
+		if explained == maxExplained || explained >= minExplained && ways.Work() > maxExplainedWork {
+			skipped++
+			continue
+		}
+		explained++
+		t := Target{
+			Scheme: c.Call.Protocol, Host: c.Call.Host, Port: c.Call.Port, Path: c.Call.Path, Method: c.Call.Method,
+			Header: http.Header{}, SNI: c.Call.SNI, ClientCert: c.Call.ClientCert,
+		}
+		t.Client, _ = netip.ParseAddr(c.Call.Client) // empty means any address
+		for name, value := range c.Call.Headers {
+			t.Header.Set(name, value)
+		}
+		source := dataplane.Source{Namespace: c.From.Namespace, Pod: c.From.Name}
+		if c.From.Cluster != head.LocalName() {
+			source.Cluster = c.From.Cluster
+		}
+		pod := ways.Network().Pod(source)
+		if pod == nil || pod.Name == "" { // the client is not in the input
+			continue
+		}
+		x := &explainer{mesh: head, ways: ways, causes: causes, caller: pod.Proxy(), target: t}
+		if c.Call.ByProxy {
+			c.Why = x.lostCalloutCauses(pod, &c.Call)
+			continue
+		}
+		ends, err := x.trace()
+		if err != nil {
+			continue
+		}
+		// diff infers some failures that a single trace does not show.
+		worst := follow.Worst(ends)
+		lacksGateway := c.After.Reason == dataplane.NoNetworkGateway || c.After.Reason == dataplane.NoHealthyUpstream
+		gatewayRemoved := lacksGateway && worst.Path.Outcome.Reason == dataplane.NetworkGatewayUnknown
+		if !x.outcome(ends).Outcome.Works && worst.Path.Outcome.Reason == c.After.Reason || gatewayRemoved {
+			c.Why = x.why(&worst)
+		}
+	}
+	setRequirements(head, changes)
+	if skipped == 0 {
+		return nil
+	}
+	return []result.Gap{{Kind: result.Unmodelled, Beside: true, Text: fmt.Sprintf(
+		"only the first %d of %d new failures include details, to limit the run time. "+
+			"For the details of another request, run kubectl mesh-audit explain on the changed manifests", explained, explained+skipped)}}
+}
+
+// setRequirements links each cause that is a rejected part of a route to the resource that must allow it.
+func setRequirements(head *mesh.Mesh, changes []result.CallChange) {
+	required := map[result.Cause]result.Ref{}
+	for _, idle := range head.Idle {
+		part := result.Cause{Object: idle.Object, Field: idle.Field}
+		if idle.Missing.Kind == "ReferenceGrant" {
+			required[part] = result.Ref{Kind: idle.Missing.Kind, Namespace: idle.Missing.Namespace}
+		} else if idle.By.Kind == snapshot.GatewayKind && strings.HasPrefix(idle.Field, "spec.parentRefs") {
+			required[part] = idle.By
+		}
+	}
+	for i := range changes {
+		for j := range changes[i].Why {
+			c := &changes[i].Why[j]
+			c.Requires = cmp.Or(c.Requires, required[result.Cause{Object: c.Object, Field: c.Field}])
+		}
+	}
+}

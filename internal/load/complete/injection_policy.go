@@ -1,0 +1,30 @@
+package complete
+
+import (
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/yaml"
+
+	"github.com/mesh-audit/mesh-audit/internal/load"
+)
+
+// injectorConfigMap is followed by the revision, if there is one.
+const injectorConfigMap = "istio-sidecar-injector"
+
+// injectsOnlyOnRequest reports whether every injector in the input has the policy "disabled" (global.proxy.autoInject).
+// A pod then gets a sidecar only if it asks for one (Istio pkg/kube/inject/inject.go, injectRequired).
+func injectsOnlyOnRequest(inputs ...*load.Result) bool {
+	disabled, injectors := 0, 0
+	for _, r := range inputs {
+		for _, o := range r.Objects {
+			if cm, ok := o.Obj.(*corev1.ConfigMap); ok && strings.HasPrefix(cm.Name, injectorConfigMap) {
+				var config struct{ Policy string }
+				if injectors++; yaml.Unmarshal([]byte(cm.Data["config"]), &config) == nil && config.Policy == "disabled" {
+					disabled++
+				}
+			}
+		}
+	}
+	return disabled > 0 && disabled == injectors
+}

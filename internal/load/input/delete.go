@@ -1,0 +1,131 @@
+package input
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/load/overlay"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+)
+
+// deletions are the objects of --delete and --prune.
+func (c *comparison) deletions(base *snapshot.Snapshot, files *load.Result) ([]snapshot.Key, error) {
+	given := map[snapshot.Key]bool{}
+	for _, k := range overlay.KeysOf(files) {
+		given[k] = true
+	}
+	var out []snapshot.Key
+	if len(c.Delete) > 0 {
+		all := append(overlay.Keys(base, func(*snapshot.Meta) bool { return true }), overlay.Owners(base)...)
+		for _, text := range c.Delete {
+			text, cluster, qualified := strings.Cut(text, "@")
+			if qualified && cluster != mesh.LocalCluster(base) {
+				continue // see deleteInRemotes
+			}
+			k, err := findKey(all, text, c.Namespace)
+			if err != nil && !qualified && len(c.Remotes)+len(c.HeadRemotes)+len(base.Remotes) > 0 {
+				return nil, fmt.Errorf("%w. For a resource in a remote cluster, append @CLUSTER", err)
+			} else if err != nil {
+				return nil, err
+			}
+			if given[k] {
+				return nil, misuse("--delete %s: cannot delete a resource that the -f or -k manifests also define", text)
+			}
+			out = append(out, k)
+		}
+	}
+	if c.Prune != nil {
+		out = append(out, c.prunedFrom(base, given)...)
+	}
+	return out, nil
+}
+
+// prunedFrom are the objects of base that have the labels of --prune and are not
+// given, where kubectl apply --prune looks for them: in the namespaces that the
+// files name, and among the cluster-scoped ones unless -n is given
+// (kubectl pkg/cmd/apply/prune.go).
+func (c *comparison) prunedFrom(base *snapshot.Snapshot, given map[snapshot.Key]bool) []snapshot.Key {
+	only := c.Namespace
+	visited := map[string]bool{"": only == ""}
+	for k := range given {
+		if k.Namespace != "" && (only == "" || k.Namespace == only) {
+			visited[k.Namespace] = true
+		}
+	}
+	return slices.DeleteFunc(overlay.Keys(base, func(m *snapshot.Meta) bool {
+		return visited[m.Namespace] && c.Prune.Matches(labels.Set(m.Labels))
+	}), func(k snapshot.Key) bool { return given[k] })
+}
+
+// findKey finds the object that KIND/NAMESPACE/NAME, or KIND/NAME of a cluster-
+// scoped one or one of the namespace of -n, names: kinds as kubectl takes them,
+// in any case, as plural or short.
+func findKey(all []snapshot.Key, text, namespace string) (snapshot.Key, error) {
+	parts := strings.Split(text, "/")
+	if len(parts) < 2 || len(parts) > 3 || slices.Contains(parts, "") {
+		return snapshot.Key{}, misuse("--delete %q: use KIND/NAMESPACE/NAME (KIND/NAME if it is cluster-scoped)", text)
+	}
+	namespaces := []string{"", namespace}
+	if len(parts) == 3 {
+		namespaces = parts[1:2]
+	}
+	kinds := map[string]bool{}
+	known := false
+	closest := ""
+	for _, k := range all {
+		if kinds[k.Kind] = true; !isKind(k.Kind, parts[0]) {
+			continue
+		}
+		known = true
+		if k.Name == parts[len(parts)-1] && slices.Contains(namespaces, k.Namespace) {
+			return k, nil
+		}
+		name := parts[len(parts)-1]
+		if closest == "" && (k.Name == name || slices.Contains(namespaces, k.Namespace) && snapshot.Nearly(k.Name, name)) {
+			closest = ". Did you mean " + path.Join(parts[0], k.Namespace, k.Name) + "?"
+		}
+	}
+	if !known {
+		return snapshot.Key{}, misuse("--delete %s: the mesh before the change has no resources of kind %q. Available kinds: %s",
+			text, parts[0], strings.Join(slices.Sorted(maps.Keys(kinds)), ", "))
+	}
+	return snapshot.Key{}, misuse("--delete %s: resource not found in the mesh before the change%s",
+		text, cmp.Or(closest, " (to delete Pods or endpoints, delete the workload or Service that owns them)"))
+}
+
+// shortKinds are the short names that kubectl knows.
+var shortKinds = map[string]string{
+	"ns": "Namespace", "no": "Node", "svc": "Service", "po": "Pod", "cm": "ConfigMap", "deploy": "Deployment", "sts": "StatefulSet",
+	"ds": "DaemonSet", "rs": "ReplicaSet", "cj": "CronJob", "vs": "VirtualService", "dr": "DestinationRule", "se": "ServiceEntry",
+	"we": "WorkloadEntry", "wg": "WorkloadGroup", "gw": "Gateway", "pa": "PeerAuthentication", "ra": "RequestAuthentication",
+	"ap": "AuthorizationPolicy", "telemetry": "Telemetry", "ing": "Ingress.networking.k8s.io",
+}
+
+func isKind(kind, typed string) bool {
+	typed = strings.ToLower(typed)
+	if strings.EqualFold(shortKinds[typed], kind) {
+		return true
+	}
+	kind = strings.ToLower(kind)
+	short, _, _ := strings.Cut(kind, ".")
+	plural := short + "s"
+	switch {
+	case strings.HasSuffix(short, "y") && !strings.HasSuffix(short, "ay"):
+		plural = strings.TrimSuffix(short, "y") + "ies"
+	case strings.HasSuffix(short, "ss"):
+		plural = short + "es"
+	}
+	bare, group, grouped := strings.Cut(typed, ".")
+	if grouped && !strings.HasPrefix(kind, short+"."+group) && !strings.HasSuffix(group, "istio.io") && strings.Contains(kind, ".") {
+		return false
+	}
+	return bare == short || bare == plural
+}

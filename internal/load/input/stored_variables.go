@@ -1,0 +1,65 @@
+package input
+
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/internal/resource/istiodenv"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
+)
+
+// alignIstiodVariables gives the istiods in a snapshot file the variables that only a later release reads. Every release
+// stores the same digest of the pod template, so this needs no list of what each release omitted.
+func alignIstiodVariables(base, head *Mesh) {
+	if base.Snapshot == nil || head.Snapshot == nil {
+		return
+	}
+	for _, pair := range [][2]*Mesh{{base, head}, {head, base}} {
+		stored, other := pair[0], pair[1]
+		if stored.savedIn == "" {
+			continue
+		}
+		for name, cluster := range stored.Snapshot.Clusters() {
+			mayLackVariables := completeVariables(cluster, other.Snapshot.In(name))
+			if mayLackVariables {
+				cluster.Gaps = append(slices.Clip(cluster.Gaps), effect.SaveAgain(stored.savedIn))
+			}
+		}
+	}
+}
+
+// completeVariables reports whether an edited istiod has an unmodeled variable that the stored one might have had too.
+func completeVariables(stored, current *snapshot.Snapshot) (mayLackVariables bool) {
+	for i := range stored.Istiods {
+		key, env := stored.Istiods[i].Key(), stored.Istiods[i].Env
+		istiod := snapshot.Find(current.Istiods, key)
+		if istiod == nil || slices.Equal(env, istiod.Env) {
+			continue
+		}
+		was, is := snapshot.Find(stored.Workloads, key), snapshot.Find(current.Workloads, key)
+		hasSameTemplate := was != nil && is != nil && was.Written != 0 && was.Written == is.Written
+		if !hasSameTemplate {
+			mayLackVariables = mayLackVariables || slices.ContainsFunc(istiod.Env, func(e snapshot.EnvVar) bool { return mayBeOmitted(e.Name, env) })
+		} else if detailOf(istiod.Env) >= detailOf(env) { // otherwise, the other file is the older one
+			stored.Istiods = slices.Clone(stored.Istiods) // the list can be shared
+			stored.Istiods[i].Env = istiod.Env
+		}
+	}
+	return mayLackVariables
+}
+
+func mayBeOmitted(name string, stored []snapshot.EnvVar) bool {
+	isStored := slices.ContainsFunc(stored, func(e snapshot.EnvVar) bool { return e.Name == name })
+	return !isStored && !istiodenv.IsNameAlwaysStored(name) && istiodenv.Lookup(name).Effect == istiodenv.Unmodeled
+}
+
+// detailOf counts the names and the values.
+func detailOf(env []snapshot.EnvVar) int {
+	detail := len(env)
+	for _, e := range env {
+		if e.Value != "" {
+			detail++
+		}
+	}
+	return detail
+}

@@ -1,0 +1,79 @@
+package audit_test
+
+import (
+	"fmt"
+	"testing"
+
+	networking "istio.io/api/networking/v1alpha3"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/results/xdslist"
+)
+
+// weights are the counts and bytes of each proxy.
+func weights(a *result.Audit) map[string]result.Group {
+	groups := map[string]result.Group{}
+	for _, g := range a.Groups {
+		groups[g.ID] = result.Group{Counts: g.Counts, Bytes: g.Bytes}
+	}
+	out := map[string]result.Group{}
+	for _, p := range a.Proxies {
+		out[p.Revision+"/"+p.Namespace+"/"+p.Name] = groups[p.Group]
+	}
+	return out
+}
+
+// withNarrowSidecars returns a shallow copy of a snapshot, in which each namespace imports only itself and the next one.
+func withNarrowSidecars(snap *snapshot.Snapshot) *snapshot.Snapshot {
+	out := *snap
+	out.Sidecars = nil
+	for i := range snap.Namespaces {
+		next := snap.Namespaces[(i+1)%len(snap.Namespaces)].Name
+		out.Sidecars = append(out.Sidecars, snapshot.Config[*networking.Sidecar]{
+			Meta: snapshot.Meta{Kind: "Sidecar", Namespace: snap.Namespaces[i].Name, Name: "default"},
+			Spec: &networking.Sidecar{Egress: []*networking.IstioEgressListener{{Hosts: []string{"./*", next + "/*"}}}},
+		})
+	}
+	return &out
+}
+
+func TestChangeOfSidecarsEqualsCompleteBuild(t *testing.T) {
+	withoutObjects := audit.Options{Brief: true, Parts: true, Digests: true, Messages: true}
+	for seed := range meshtest.Seeds(4, 40) {
+		for i, base := range meshtest.Load(t, meshtest.NewRandom(seed).String(), meshtest.Teams(seed, 1)[0]) {
+			name := fmt.Sprintf("seed %d, mesh %d", seed, i)
+			head := withNarrowSidecars(base)
+			checkChangeWith(t, name, base, head, withoutObjects)
+			checkChangeWith(t, name+", reversed", head, base, withoutObjects)
+			checkChange(t, name+", moved", base, moved(head))
+			head.Slices = nil
+			head.AuthorizationPolicies = nil
+			checkChangeWith(t, name+", with other edits", base, head, withoutObjects)
+		}
+	}
+}
+
+// Without digests, no pool shares the messages.
+func TestChangeOfSidecarsBuildsNoClusterAgain(t *testing.T) {
+	base := meshtest.Load(t, meshtest.Namespaces("shop")+meshtest.Workload{Name: "shop/web"}.String()+
+		meshtest.Object("Service", "shop/web", "selector: {app: web}", "ports: [{name: http, port: 80}]"))[0]
+	before, err := audit.Compute(base, audit.Options{Brief: true, Parts: true, Messages: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	after, err := before.Change(withNarrowSidecars(base), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	messages := func(a *result.Audit) [3]any {
+		const name = "outbound|80||web.shop.svc.cluster.local"
+		outbound := a.Scopes[0].Resources
+		return [3]any{xdslist.Find(outbound.CDS, name).Message, xdslist.Find(outbound.EDS, name).Message, a.Groups[0].Resources.LDS[0].Message}
+	}
+	if messages(before.Audit) != messages(after.Audit) {
+		t.Error("the cluster, its endpoints or the inbound listener were built again")
+	}
+}

@@ -1,4 +1,0 @@
-// This file keeps node_modules out of the main module and its "./..." patterns.
-module github.com/mesh-audit/mesh-audit/internal/report/htmlreport/web
-
-go 1.26.0
