@@ -46,8 +46,8 @@ test-quick: ## Run the command scripts, and compare predictions with istiod's re
 test: ## Run all tests (MESH_AUDIT_TEST_THOROUGH=1 runs more random cases, as .ci/run --long does)
 	$(TEST) $(PKGS)
 
-# Stricter linters apply only to code written since this release.
-RELEASE := 73b13ba
+# Stricter linters apply only to code written since this commit.
+RELEASE := 029c756d
 STRICT  := lll,exhaustive,nilerr
 # To avoid compiling golangci-lint, set LINTER to an installed binary.
 LINTER  ?= $$($(TOOL) -n golangci-lint)

@@ -102,6 +102,7 @@ func (o *Options) inputNames() []string {
 
 // Read reads one mesh.
 func (o *Options) Read(ctx context.Context) (*Mesh, error) {
+	o.setDefaults()
 	read := o.readLocal
 	if len(o.Remotes) > 0 {
 		read = o.readWithRemotes

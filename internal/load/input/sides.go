@@ -124,6 +124,7 @@ type comparison struct {
 
 // Read reads both meshes.
 func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
+	s.setDefaults()
 	if _, rev := s.Revisions(); s.Head == "" && rev != "" {
 		s.Head = "git:" + rev
 	}
