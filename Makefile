@@ -98,20 +98,21 @@ lint-modules: ## Lint new code in the conformance and e2e modules
 	linter=$(LINTER) && for module in conformance e2e; do \
 	  (cd $$module && $$linter run --enable $(STRICT) --new-from-rev $(RELEASE)) || exit 1; done
 
-# Each release keeps the Go API of the previous one, so the latest release covers them all.
+# The latest release, for bench-release and the stored files in testdata/compat.
 API_RELEASE := a421e890
+# The commit whose audit/result is the baseline. apidiff would follow the aliases of the other packages, and freeze internal types.
+RESULT_API  := c147500b
 
-bin/api/%.zip:
+bin/api/%.export:
 	mkdir -p bin/api && apidiff=$$($(TOOL) -n apidiff) && source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && \
-	  git archive -o "$$source/release.tar" $* && cd "$$source" && tar -xf release.tar && \
-	  "$$apidiff" -m -w api.zip $$($(GO) list -m) && mv api.zip '$(CURDIR)/$@'
+	  git archive -o "$$source/release.tar" $* go.mod go.sum audit/result && cd "$$source" && tar -xf release.tar && \
+	  "$$apidiff" -w result.export ./audit/result && mv result.export '$(CURDIR)/$@'
 
-# apidiff exits with 0 even if it finds changes. The next release freezes the added identifiers, so they are listed for review.
-compat: bin/api/$(API_RELEASE).zip ## Check the Go API, flags, JSON fields and stored files against earlier releases (needs the Git history)
-	$(TOOL) apidiff -m $< $$($(GO) list -m) > bin/apidiff.txt
-	@sed 's/^Compatible changes:/Exported identifiers added since $(API_RELEASE):/' bin/apidiff.txt
-	! grep -q '^Incompatible changes:' bin/apidiff.txt
-	$(GO) test -vet=off -run 'TestCompat|TestSchemaIsCurrent|TestScripts/compat-' ./plugin ./report
+# apidiff exits with 0 even if it finds changes.
+compat: bin/api/$(RESULT_API).export ## Check the documented Go names, flags, JSON fields and stored files against earlier releases (needs the Git history)
+	$(TOOL) apidiff -incompatible $< ./audit/result > bin/apidiff.txt
+	! grep . bin/apidiff.txt
+	$(GO) test -vet=off -run 'Example|TestCompat|TestSchemaIsCurrent|TestScripts/compat-' . ./plugin ./report
 
 FUZZTIME ?= 5m
 

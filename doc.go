@@ -3,12 +3,15 @@
 // Only these packages are meant for other programs:
 //
 //   - [github.com/mesh-audit/mesh-audit/audit/input] reads a mesh from manifests, a Git revision or a snapshot.
+//   - [github.com/mesh-audit/mesh-audit/audit/load] and [github.com/mesh-audit/mesh-audit/audit/complete] are its two steps for manifests.
+//     Both ways produce the type of [github.com/mesh-audit/mesh-audit/audit/snapshot].
 //   - [github.com/mesh-audit/mesh-audit/audit] predicts each proxy's configuration, and compares two predictions.
 //   - [github.com/mesh-audit/mesh-audit/audit/lint] finds problems in a mesh.
 //   - [github.com/mesh-audit/mesh-audit/audit/fates] finds the requests that a change breaks.
 //   - [github.com/mesh-audit/mesh-audit/audit/result] defines the reports, and [github.com/mesh-audit/mesh-audit/report] prints them.
 //
-// The other exported packages stay compatible, but mainly serve the plugin.
+// The comment of each type names its supported members. The supported functions of report are Scope, Diff, Lint, JSON and
+// DocumentJSON, with their options. Every other exported name serves the plugin, and can change.
 //
 // audit.Compare lists differences, but gives no verdict. For the verdict and exit code of the diff command, call
 // [github.com/mesh-audit/mesh-audit/plugin.Main].

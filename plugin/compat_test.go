@@ -17,7 +17,7 @@ import (
 const compatDir = "../testdata/compat/"
 
 func TestCompatFlags(t *testing.T) {
-	for _, command := range releasedLines(t, "*/commands.txt") {
+	for _, command := range releasedLines(t, "commands.txt") {
 		if status, _, stderr := run(t, append(strings.Fields(command), "--help")...); status != plugin.ExitOK {
 			t.Errorf("%s: exit status %d\n%s", command, status, stderr)
 		}
@@ -45,7 +45,7 @@ func TestCompatSchemaFields(t *testing.T) {
 			add(name, definition)
 		}
 	}
-	for _, field := range releasedLines(t, "*/schema-fields.txt") {
+	for _, field := range releasedLines(t, "schema-fields.txt") {
 		if !fields[field] {
 			t.Errorf("a released JSON field was removed or changed its type: %s", field)
 		}
@@ -81,7 +81,7 @@ func TestCompatPrintedFields(t *testing.T) {
 		}
 		collectFieldPaths(printed, args[0], document)
 	}
-	for _, field := range releasedLines(t, "*/printed-fields.txt") {
+	for _, field := range releasedLines(t, "printed-fields.txt") {
 		if !printed[field] {
 			t.Errorf("a released JSON field is no longer printed: %s", field)
 		}
@@ -102,12 +102,9 @@ func collectFieldPaths(paths map[string]bool, prefix string, value any) {
 	}
 }
 
-func releasedLines(t *testing.T, pattern string) (lines []string) {
+func releasedLines(t *testing.T, file string) []string {
 	t.Helper()
-	for _, text := range readGlob(t, compatDir+pattern) {
-		lines = append(lines, strings.Split(strings.TrimSpace(string(text)), "\n")...)
-	}
-	return lines
+	return strings.Split(strings.TrimSpace(readText(t, compatDir+file)), "\n")
 }
 
 func readGlob(t *testing.T, pattern string) map[string][]byte {
