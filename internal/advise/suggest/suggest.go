@@ -1,7 +1,3 @@
-// Package suggest proposes Sidecars and settings that reduce proxy configuration. It derives
-// the hosts that each namespace needs from observed traffic and from the mesh, and proposes
-// a change only if the predicted xDS for those hosts is identical before and after, and diff's
-// comparison finds the same outcomes for their requests and for the gateways' routes.
 package suggest
 
 import (

@@ -1,5 +1,3 @@
-// Package input resolves the input flags to one or two meshes and reads them from files, a cluster, a Git revision
-// or a saved report, optionally as an overlay on another mesh. Its errors refer to command-line flags.
 package input
 
 import (

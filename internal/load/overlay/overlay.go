@@ -1,10 +1,3 @@
-// Package overlay applies manifests to a copy of a mesh, as kubectl apply would.
-//
-// A manifest is merged with the resource of the same kind, namespace and name: only the fields of the previous apply are removed.
-// New resources are newer than all existing ones. The resources that controllers created stay unless their owner changes
-// or is deleted. The pods of a changed workload, and the endpoints of the Services that select them, are synthesized again.
-//
-// The original mesh is not modified. Unchanged resources are shared with it.
 package overlay
 
 import (

@@ -1,8 +1,3 @@
-// Package diff compares two predictions. It reports which xDS resources change for which proxies,
-// the inputs that cause each change, a safe apply order and the push cost.
-//
-// It compares scopes and groups instead of individual proxies. It uses only the data in
-// audit/result, so either side can be a saved report.
 package diff
 
 import (

@@ -1,7 +1,3 @@
-// Package scope selects the inputs of a proxy's configuration: the services that it imports, the
-// VirtualServices and DestinationRules that apply, and a gateway's servers. It records the reason
-// for each decision, and runs once per scope key. Package xds turns the result into Envoy
-// resources.
 package scope
 
 import (

@@ -1,9 +1,3 @@
-// Package xds predicts the listeners, route configurations, clusters, endpoints, extension
-// configurations and name tables of each proxy. Its subpackages build the resources, and this
-// package decides which proxies share them.
-//
-// Each distinct resource is built once as a go-control-plane message, measured with proto.Size and
-// then discarded. Its name, parts and size all come from that message.
 package xds
 
 import (

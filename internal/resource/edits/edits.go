@@ -1,4 +1,3 @@
-// Package edits lists the resources that differ between two revisions of a mesh, so that a comparison can skip what they cannot affect.
 package edits
 
 import (

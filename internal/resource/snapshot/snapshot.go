@@ -1,6 +1,3 @@
-// Package snapshot stores the objects that istiod reads, with their source locations. A snapshot is immutable.
-// Numerous kinds (Pods, EndpointSlices, Nodes and workloads) are reduced to the fields that the model needs.
-// Istio resources keep their API types. Package mesh interprets the objects.
 package snapshot
 
 import (

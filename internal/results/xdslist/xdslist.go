@@ -1,4 +1,3 @@
-// Package xdslist searches and compares the sorted lists of a prediction: xDS resources, their parts and input objects.
 package xdslist
 
 import (

@@ -20,4 +20,8 @@
 //
 // [Network.Trace] follows one request. [Network.Fingerprint] summarizes every hop that any request
 // to the same destination could reach, so that a comparison can skip what did not change.
+//
+// Impact identifies the Services and external hosts that a change cannot affect, so diff does not trace requests to them. suggest
+// uses it for the Services that it hides (edits.OfExports). A mesh with several clusters has no Impact. If request tracing starts to
+// follow another filter's calls to a cluster, namesDestination must recognize the EnvoyFilters that add that filter.
 package dataplane

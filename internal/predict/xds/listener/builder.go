@@ -1,4 +1,3 @@
-// Package listener builds outbound, inbound and gateway listeners (LDS).
 package listener
 
 import (

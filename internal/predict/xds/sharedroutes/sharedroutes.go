@@ -1,4 +1,3 @@
-// Package sharedroutes applies the overrides of a sidecar's route configuration to its Envoy message.
 package sharedroutes
 
 import (
