@@ -74,6 +74,9 @@ func newFitCommand(g *global) *cobra.Command {
 }
 
 func (f *fitFlags) run(ctx context.Context, g *global) error {
+	if err := calibrationOutput.checkReplaceable(f.save); err != nil {
+		return usageError("--save: %w", err)
+	}
 	sources, err := f.series.read(nil)
 	if err != nil {
 		return err

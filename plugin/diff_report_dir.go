@@ -1,6 +1,7 @@
 package plugin
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -38,20 +39,31 @@ func reportDirIn(root *cobra.Command, args []string) (dir string) {
 	return dir
 }
 
+// reportDirFiles are the files of --report-dir.
+var reportDirFiles = []struct {
+	name string
+	kind outputKind
+}{{"result.env", resultOutput}, {"report.md", markdownOutput}, {"report.sarif", sarifOutput}, {"report.html", htmlOutput}}
+
 // clearReportDir removes the files of an earlier run, so that they cannot be mistaken for the result of a run that fails.
-func clearReportDir(dir string) error {
+// It keeps a file with other content, and returns a usage error for it.
+func clearReportDir(dir string) (err error) {
 	if dir == "" {
 		return nil
 	}
-	for _, name := range []string{"result.env", "report.md", "report.sarif", "report.html"} {
-		name = slashpath.Join(dir, name)
-		if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() {
+	for _, file := range reportDirFiles {
+		name := slashpath.Join(dir, file.name)
+		if foreign := file.kind.checkReplaceable(name); foreign != nil {
+			err = cmp.Or(err, usageError("--report-dir: %w", foreign))
+			continue
+		}
+		if info, statErr := os.Stat(name); statErr == nil && info.Mode().IsRegular() {
 			if err := os.Remove(name); err != nil {
-				return err
+				return unreadError(fmt.Errorf("cannot write the report: %w", err))
 			}
 		}
 	}
-	return nil
+	return err
 }
 
 // writeReportDir implements --report-dir. result.env is written last, so it exists only if the reports are complete.

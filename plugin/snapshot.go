@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -51,6 +50,11 @@ func newSnapshotCommand(g *global) *cobra.Command {
 			if slices.Contains([]string{textFormat, "json", "yaml", "wide"}, output) {
 				g.notef("warning: writing a snapshot to a file named %q. For this command, -o is a file name, not a format.", output)
 			}
+			if output != load.Stdin {
+				if err := snapshotOutput.checkReplaceable(output); err != nil {
+					return usageError("-o: %w", err)
+				}
+			}
 			return writeSnapshot(cmd.Context(), g, f, output)
 		},
 	}
@@ -90,7 +94,7 @@ func writeSnapshot(ctx context.Context, g *global, f *inputFlags, output string)
 
 // keepExisting returns an error if an incomplete result would replace the content of a file.
 func keepExisting(name string, outcome result.GateResult) error {
-	if info, err := os.Stat(name); outcome == result.GateIncomplete && err == nil && info.Mode().IsRegular() && info.Size() > 0 {
+	if outcome == result.GateIncomplete && hasContent(name) {
 		return unreadError(fmt.Errorf("%s was not replaced, because the input is incomplete. Fix the input, or write to a new file", name))
 	}
 	return nil
