@@ -313,7 +313,7 @@ func TestUntrustedResponse(t *testing.T) {
 	}
 }
 
-// The kustomize setting downloads without a flag, so a change that adds it gets only the hosts of the base.
+// The kustomize setting downloads without a flag, so a change gets only the hosts of the base.
 func TestAddedKustomizeSetting(t *testing.T) {
 	const plain, kustomized = "environments: {prod: app}", "environments: {prod: {kustomize: app}}"
 	const remote = "resources: [mesh.yaml, $SERVER/a.yaml]"
@@ -327,8 +327,8 @@ func TestAddedKustomizeSetting(t *testing.T) {
 		"new environment":       {before: plain, after: "environments: {prod: app, test: {kustomize: app}}"},
 		"kustomization as file": {before: plain, after: "environments: {prod: [app, app/kustomization.yaml]}"},
 		"host of the base":      {before: plain, after: kustomized, baseKustomization: "resources: [mesh.yaml, $SERVER/b.yaml]", contacted: true},
-		"setting of the base":   {before: kustomized, after: kustomized, contacted: true},
-		"flag":                  {before: plain, after: plain, flags: []string{"-k", "app"}, contacted: true},
+		"setting of the base":   {before: kustomized, after: kustomized},
+		"flag":                  {before: plain, after: plain, flags: []string{"-k", "app"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -342,5 +342,23 @@ func TestAddedKustomizeSetting(t *testing.T) {
 				t.Errorf("contacted the host: %t, want %t:\n%s", !c.contacted, c.contacted, output)
 			}
 		})
+	}
+}
+
+func TestNewHostInAListedKustomization(t *testing.T) {
+	p := newPullRequest(t, untrustedRenderers()["Kustomize"].base.with(repoFiles{
+		".mesh-audit.yaml": "environments: {prod: {kustomize: app}}",
+	}))
+	p.write(repoFiles{"app/kustomization.yaml": `resources: [mesh.yaml, "$SERVER/route.yaml"]`})
+	for _, flags := range [][]string{nil, {"-k", "app"}} {
+		output := p.check(flags...)
+		if p.contacted.Load() || !strings.Contains(output, "--known-host") {
+			t.Fatalf("%v: want no request, and the flag that allows the host:\n%s", flags, output)
+		}
+	}
+	p.commit(".")
+	p.write(repoFiles{"app/kustomization.yaml": `resources: [mesh.yaml, "$SERVER/other.yaml"]`})
+	if output := p.check(); strings.Contains(output, "--known-host") {
+		t.Errorf("a host of the base is not allowed:\n%s", output)
 	}
 }

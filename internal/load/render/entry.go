@@ -170,11 +170,13 @@ func (r *run) renderEntry(ctx context.Context, e *entry) error {
 			build.Network = e.downloads != noDownloads
 			build.AnyHost = e.downloads == fromAnyHost
 		}
+		if build.AnyHost {
+			build.Hosts = r.out.Summary.contacted
+		}
 		var err error
 		s.docs, err = s.build(ctx, build)
 		if r.Network == NetworkDefault && e.downloads == fromKnownHosts && slices.ContainsFunc(s.gaps, effect.IsFailedDownload) {
-			s.notes = append(s.notes, "the change adds "+e.name+" to the kustomize setting, "+
-				"so its remote resources are downloaded as with --allow-network=known")
+			s.notes = append(s.notes, "the change controls the remote resources of "+e.name+", so they are downloaded as with --allow-network=known")
 		}
 		mayBeRepaired := r.MayBeBroken && ctx.Err() == nil && !slices.ContainsFunc(s.gaps, effect.IsFailedDownload)
 		if err != nil && e.named && !mayBeRepaired {

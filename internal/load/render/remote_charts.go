@@ -47,20 +47,23 @@ func CheckHost(name string) error {
 	return nil
 }
 
-// Hosts returns the hosts that NetworkKnown allowed. For a base revision, they include the hosts that it uses.
+// Hosts returns the hosts that downloads were allowed from. For a base revision, they include the hosts that it uses.
 func (s *Summary) Hosts() []string {
 	if s == nil || s.store == nil {
 		return nil
 	}
-	return s.store.Hosts.Allowed()
+	return slices.Concat(s.store.Hosts.Allowed(), s.contacted.Allowed())
 }
+
+// isUnderReview reports the head of a comparison of two revisions.
+func (o *Options) isUnderReview() bool { return o.Base != nil && !o.IsBase }
 
 func (o *Options) newStore() *helm.Store {
 	store := &helm.Store{Dirs: o.ChartDirs, Tree: o.Tree, WorkTree: o.WorkTree, Ignored: o.Ignored}
 	if o.Base != nil {
 		store.Base = o.Base.store
 	}
-	if o.Network == NetworkKnown || o.Network == NetworkDefault && len(o.AddedKustomizations) > 0 {
+	if o.Network == NetworkKnown || o.Network == NetworkDefault && (len(o.AddedKustomizations) > 0 || o.isUnderReview()) {
 		store.Hosts = &download.Hosts{Trusted: o.IsBase, Known: o.Base.Hosts()}
 		for _, name := range o.KnownHosts {
 			store.Hosts.Known = append(store.Hosts.Known, download.Host(name))

@@ -317,7 +317,8 @@ func (s *step) inputDigest(dirs ...source.Path) string {
 
 // build runs Kustomize and reports the parts that it omitted.
 func (s *step) build(ctx context.Context, b *kustomize.Build) ([]source.Document, error) {
-	b.Network, b.Hosts = b.Network || s.store.Downloads != nil, s.store.Hosts
+	b.Network = b.Network || s.store.Downloads != nil
+	b.Hosts = cmp.Or(b.Hosts, s.store.Hosts)
 	b.Chart = func(chart kustomize.Chart) ([]source.Document, bool) { return s.kustomizeChart(ctx, &chart) }
 	b.Skip = s.skipsBuild
 	b.FilterResource = s.withoutInvalidDocuments

@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/download"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
@@ -39,6 +40,7 @@ type Summary struct {
 	UndeployedTemplates map[string]bool
 
 	store          *helm.Store
+	contacted      *download.Hosts             // by the builds that may download from any host
 	ignored        []*source.IgnoredManifest   // those that would be deployed
 	legacyFlags    map[string][]helm.Parameter // by release
 	specDigests    *sync.Map                   // by a controller's text
