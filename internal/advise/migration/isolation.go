@@ -1,8 +1,6 @@
 package migration
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
 	"strconv"
 
@@ -107,26 +105,6 @@ func principalsOf(workloads []*workload) (principals []string) {
 		}
 	}
 	return distinct(principals)
-}
-
-// checkContainerPorts records the declared ports that a tunnel opens to new clients. The comparison covers only the ports of Services.
-func (d *draft) checkContainerPorts(cause *snapshot.NetworkPolicy, server *workload, clients []*workload) {
-	for _, port := range filter(server.pod.Ports, server.hasNoService) {
-		for _, client := range clients {
-			decision := d.network.Evaluate(netpol.Connection{From: client.peer(), To: server.peer(), Port: port.Port})
-			isOpened := decision.Verdict == netpol.Denied && d.tunnels(client, server) && server.mayAuthorize(client.identity(), port.Port)
-			mover := cmp.Or(filter([]*workload{server, client}, d.moves)...)
-			if isOpened && mover != nil {
-				d.losses = append(d.losses, failure{
-					namespace: mover.Namespace, request: requestKey{host: server.String(), port: port.Port},
-					Reason: Reason{
-						State: NeedsDecision, Object: cause.Ref(), Remedy: "Deny that port in an AuthorizationPolicy.",
-						Text: fmt.Sprintf("Allowing port 15008 also opens port %d of %s to clients such as %s.", port.Port, server, client),
-					},
-				})
-			}
-		}
-	}
 }
 
 // mayAuthorize is false if the workload's AuthorizationPolicies keep a client from a port.

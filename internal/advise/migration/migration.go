@@ -108,6 +108,8 @@ type draft struct {
 
 	losses        []failure  // that no comparison shows
 	isolated      []*service // see keepIsolationAtWaypoint
+	opened        map[*service][]tunnel
+	restricted    []*service // see keepPortsClosed
 	deadOriginals []*policy  // see retire
 	deleted       []*policy  // the dead originals, and the policies of which ztunnel can enforce nothing
 	reduced       []*policy  // the policies that keep only their L4 rules

@@ -61,9 +61,10 @@ func TestStates(t *testing.T) {
 			resource("Sidecar", "shop/local", `ingress: [{port: {number: 8080, name: http, protocol: HTTP}, defaultEndpoint: "127.0.0.1:8080"}]`),
 			Ready, NeedsDecision, "local",
 		},
-		"tunnel opens a port without a Service": {
+		"tunnel opens the ports outside a wide range": {
 			meshtest.Workload{Name: "shop/cart", Ports: "{containerPort: 8080}, {containerPort: 9000}"}.String() + deployment("shop/job") +
-				resource("NetworkPolicy", "shop/one-port", "podSelector: {}, ingress: [{from: [{podSelector: {}}], ports: [{port: 8080}]}]"),
+				resource("NetworkPolicy", "shop/one-port", "podSelector: {}",
+					"ingress: [{from: [{podSelector: {}}], ports: [{port: 8000, endPort: 8999}]}]"),
 			Ready, NeedsDecision, "one-port",
 		},
 		"route sets a header that a policy checks": {

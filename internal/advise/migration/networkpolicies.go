@@ -135,6 +135,7 @@ func (d *draft) addNetworkPolicies(step *Step) {
 			d.connectWaypoint(step, key, svc.view)
 		}
 	}
+	d.keepPortsClosed(step)
 	for _, name := range d.switching() {
 		d.allowProbes(step, filter(d.inNamespace[name], d.endsAmbient))
 	}
@@ -185,7 +186,7 @@ func (d *draft) allowTunnelsToPods(step *Step, svc *service, server *workload, n
 			hasUnknownClients := len(clients) == 0 && d.endsAmbient(server) && !svc.view.Whole
 			if hasUnknownClients || slices.ContainsFunc(clients, func(w *workload) bool { return d.tunnels(w, server) }) {
 				spec.Ingress = appendNew(spec.Ingress, ingressRule{From: rule.From, Ports: hbonePorts})
-				d.checkContainerPorts(p, server, clients)
+				d.recordTunnels(svc, p, clients)
 			}
 		}
 	}
@@ -220,6 +221,7 @@ func (d *draft) allowTunnelsFrom(step *Step, p *snapshot.NetworkPolicy, clients 
 			isTunneled := slices.ContainsFunc(clients, func(w *workload) bool { return d.tunnels(w, server) })
 			if isTunneled && !netpol.IncludesPort(rule.Ports, server.pod, mesh.HBONEPort) {
 				peers = appendNew(peers, podsIn(svc.Namespace, svc.podLabels()))
+				d.recordTunnels(svc, p, clients)
 			}
 		}
 	}

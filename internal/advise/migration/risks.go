@@ -82,9 +82,10 @@ func (d *draft) risks() (risks []string) {
 		"These AUDIT policies apply only to the Services that have a waypoint: %s.")
 	add(namesOf(d.isolated), "A waypoint hides its clients from NetworkPolicies, so the AuthorizationPolicies *-network-isolation "+
 		"repeat them by identity for %s. Denied clients get 403 instead of a timeout. Keep both up to date.")
+	add(namesOf(d.restricted), "Port 15008 leads to every port of a pod, so the AuthorizationPolicies *"+closedPortsSuffix+" deny the ports "+
+		"that NetworkPolicies close for %s. When you open another port, edit both.")
 	if d.network != nil {
-		risks = append(risks, "A client that NetworkPolicies allow on port 15008 can reach every port of the pod. "+
-			"Only declared ports were checked.")
+		risks = append(risks, "A client that your own NetworkPolicies allow on port 15008 can reach every port of the pod.")
 	} else if d.snap.NetworkPoliciesUnread {
 		risks = append(risks, netpol.UnreadNote+" They must allow TCP port 15008.")
 	}
