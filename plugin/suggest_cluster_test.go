@@ -53,3 +53,40 @@ func TestSuggestReadsTheClusterOfPrometheus(t *testing.T) {
 		})
 	}
 }
+
+func TestContextThatFitsTwoEnvironments(t *testing.T) {
+	manifests := demoYAML(t)
+	t.Chdir(t.TempDir())
+	for file, text := range map[string]string{
+		"prod.yaml": manifests, "staging.yaml": manifests,
+		".mesh-audit.yaml": "default-environment: prod\nenvironments:\n" +
+			"  prod: {filename: [prod.yaml], traffic: [prod.json]}\n  staging: {filename: [staging.yaml]}\n",
+	} {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	serve := func(w http.ResponseWriter, r *http.Request, _ int) bool {
+		switch {
+		case !strings.Contains(r.URL.Path, "/proxy/"):
+			return false
+		case strings.Contains(r.FormValue("query"), "over_time"):
+			fmt.Fprint(w, paymentCalls)
+		default:
+			fmt.Fprint(w, noSeries)
+		}
+		return true
+	}
+	onClusterOf(t, manifests+meshtest.Object("Service", "monitoring/prometheus", "ports: [{name: http, port: 9090}]"), serve, "version")
+	for _, flags := range []string{"--update .", "--save-traffic prod.json"} {
+		args := strings.Fields("suggest -n shop --prometheus monitoring/prometheus:9090 " + flags)
+		status, _, stderr := run(t, args...)
+		if status != 2 || !strings.Contains(stderr, "--environment prod") {
+			t.Errorf("%s: exit code %d, want 2 and --environment:\n%s", flags, status, stderr)
+		}
+	}
+	status, _, stderr := run(t, strings.Fields("suggest --prometheus monitoring/prometheus:9090 --save-traffic prod.json --environment prod")...)
+	if status != 0 || !strings.Contains(stderr, "Saved the traffic") {
+		t.Errorf("--environment: exit code %d, want 0:\n%s", status, stderr)
+	}
+}

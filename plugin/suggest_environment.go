@@ -37,7 +37,7 @@ func (f *suggestFlags) openTarget(ctx context.Context, g *global, in *input.Mesh
 func (f *suggestFlags) checkOrigin(g *global, environment *update.Environment, in *input.Mesh) error {
 	origin := update.Origin{
 		Context: cmp.Or(g.context, f.traffic.server.context), HasContextFlag: f.input.flags.Changed("context"),
-		Observed: f.observed, Recent: f.recent,
+		IsTrafficOfContext: f.traffic.server.context != "", Observed: f.observed, Recent: f.recent,
 	}
 	if f.input.flags.Changed("environment") {
 		origin.Environment = g.sources.Environment
@@ -53,12 +53,14 @@ func (f *suggestFlags) checkOrigin(g *global, environment *update.Environment, i
 	return err
 }
 
-// checkSavedFile keeps --save-traffic from adding another cluster's traffic, or a Secret's value, to the file of an environment.
+// checkSavedFile keeps --save-traffic from adding another cluster's traffic to the file of an environment,
+// and a Secret's value to any file that can be committed.
 func (f *suggestFlags) checkSavedFile(ctx context.Context, g *global, in *input.Mesh) error {
-	if f.saveTraffic == "" || !f.input.usesSettings(g) {
+	if f.saveTraffic == "" || f.input.Demo != "" {
 		return nil
 	}
-	environment, err := update.EnvironmentWithTraffic(g.settingsFile, f.saveTraffic)
+	request := f.updateInput(g, in)
+	environment, isListed, err := update.EnvironmentOfTraffic(ctx, request, f.saveTraffic)
 	if err != nil {
 		return usageError("--save-traffic: %w", err)
 	}
@@ -67,13 +69,13 @@ func (f *suggestFlags) checkSavedFile(ctx context.Context, g *global, in *input.
 	}
 	if f.target == nil { // otherwise, openTarget reads the repository
 		f.environment = environment
-		err = environment.PrepareToSave(ctx, f.updateInput(g, in), f.Traffic, f.deployed)
+		err = environment.PrepareToSave(ctx, request, f.Traffic, f.deployed)
 	}
 	if err != nil {
-		g.notef("warning: check %s for the values of Secrets before you commit it, because the repository could not be read: %v",
-			f.saveTraffic, err)
+		return usageError("--save-traffic: cannot check the data for the values of Secrets: %w. Fix that, or save it outside the repository", err)
 	}
-	if f.target != nil && environment.Name == g.sources.Environment { // openTarget has more evidence
+	isCheckedByTarget := f.target != nil && environment.Name == g.sources.Environment // openTarget has more evidence
+	if !isListed || isCheckedByTarget {
 		return nil
 	}
 	err = f.checkOrigin(g, environment, in)

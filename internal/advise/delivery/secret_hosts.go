@@ -27,9 +27,19 @@ type SecretHosts struct {
 	wildcards []string         // of inMesh
 	imported  sets.Set[string] // the egress hosts of the mesh's Sidecars
 
+	fromAddresses sets.Set[string] // the variables whose values only an application's address and calls show
+
 	unknown  []string         // the variables without a value, the likeliest part of a host first
 	suspects []string         // the observed hosts that might contain such a value
 	saved    sets.Set[string] // the label values that Redact has let pass
+}
+
+// flagsFor returns the flags that can supply the value of a variable.
+func (h *SecretHosts) flagsFor(variable string) string {
+	if h.fromAddresses.Has(variable) {
+		return "--var " + variable + "=VALUE"
+	}
+	return "--on live or --var " + variable + "=VALUE"
 }
 
 func (h *SecretHosts) matchesWildcard(host string) bool {
@@ -97,12 +107,13 @@ func FillSavedHosts(seen *traffic.Seen, values map[string]string) Secrets {
 type SecretInTrafficError struct {
 	variable    string
 	isAmbiguous bool
+	flags       string // see flagsFor
 }
 
 func (e *SecretInTrafficError) Error() string {
 	if e.isAmbiguous {
 		return fmt.Sprintf("several observed hosts might contain the value of ${%s}, which comes from a Secret. "+
-			"To identify the value, add --on live or --var %[1]s=VALUE", e.variable)
+			"To identify the value, add %s", e.variable, e.flags)
 	}
 	return fmt.Sprintf("the data contains the value of ${%s}, which comes from a Secret. "+
 		"If that value can be committed, add it to the var setting", e.variable)
@@ -133,7 +144,7 @@ func (h *SecretHosts) Redact(file *savedtraffic.File) error {
 		lower := strings.ToLower(value)
 		remains := h.secrets.occursIn(remainingHosts, lower) || strings.Contains(otherTexts, lower)
 		if !isPublic && remains {
-			return &SecretInTrafficError{variable, h.ambiguous.Has(value)}
+			return &SecretInTrafficError{variable, h.ambiguous.Has(value), h.flagsFor(variable)}
 		}
 	}
 	h.saved = texts

@@ -38,10 +38,12 @@ func (r *Repository) MatchSecretHosts(e HostEvidence) *SecretHosts {
 	s.hosts = &SecretHosts{
 		values: map[string]string{}, templates: map[string]string{},
 		public: s.publicTexts(), ambiguous: sets.New[string](), inMesh: sets.New[string](), imported: sets.New[string](),
+		fromAddresses: sets.New[string](),
 	}
 	s.indexHosts()
 	s.addSpecified()
 	s.guessFromTraffic()
+	s.guessFromAddresses()
 	s.selectValues()
 	s.dropCommittedValues()
 	s.findSecretDomains()
@@ -183,10 +185,10 @@ func (s *hostSearch) dropCommittedValues() {
 	}
 }
 
-// addSpecified adds the values of --var that are in a route, or that are the domain of an observed host.
+// addSpecified adds the values of --var that are in a route, or that are a part of an observed host.
 func (s *hostSearch) addSpecified() {
 	for placeholder, value := range s.Specified {
-		isInUse := slices.Contains(s.secrets.values, value) || s.isObservedDomain(value)
+		isInUse := slices.Contains(s.secrets.values, value) || s.isObservedDomain(value) || s.completesAddress(value)
 		if isInUse && snapshot.HasVariable(placeholder) {
 			s.known[placeholder] = []string{value}
 		}
@@ -246,8 +248,8 @@ func (s *hostSearch) selectValues() {
 			}
 		}
 		if s.guessed[placeholder] != nil && s.hosts.values[placeholder] != "" {
-			s.warnf("The value of ${%s} was inferred from the only match in the traffic data. "+
-				"To use the real value, add --on live or --var %[1]s=VALUE.", variable)
+			s.warnf("The value of ${%s} was inferred from the only match in the traffic data. To use the real value, add %s.",
+				variable, s.hosts.flagsFor(variable))
 		}
 	}
 	for _, t := range s.templates {

@@ -27,20 +27,26 @@ func isDomainPlaceholder(placeholder string) bool { return strings.HasSuffix(pla
 // findUnknownVariables records the names of the environment's variables that the manifests have no value for, by placeholder.
 func (s *hostSearch) findUnknownVariables() {
 	s.unknown = map[string]string{}
+	for _, o := range s.ownObjects() {
+		for _, placeholder := range domainPlaceholder.FindAllString(string(o.document.Text), -1) {
+			s.unknown[placeholder] = cmp.Or(s.unknown[placeholder], naming.VariableOf(placeholder))
+		}
+		for _, name := range o.unknownVariables() {
+			s.unknown[source.Placeholder(name)] = name
+		}
+	}
+}
+
+// ownObjects returns the objects of the environment's deployers that might use variables.
+func (s *hostSearch) ownObjects() (objects []*object) {
 	deployers := s.active
 	if own := (Environments{s.inventory}).own(); own != nil {
 		deployers = slices.Concat(deployers, filter(own.deployers, isSelected))
 	}
 	for _, d := range filter(deployers, (*deployer).mayHaveVariables) {
-		for _, o := range s.objectsOf(d) {
-			for _, placeholder := range domainPlaceholder.FindAllString(string(o.document.Text), -1) {
-				s.unknown[placeholder] = cmp.Or(s.unknown[placeholder], naming.VariableOf(placeholder))
-			}
-			for _, name := range o.unknownVariables() {
-				s.unknown[source.Placeholder(name)] = name
-			}
-		}
+		objects = append(objects, s.objectsOf(d)...)
 	}
+	return objects
 }
 
 // unknownVariables returns the variables that might be part of a host, and that got a placeholder or still stand for a domain.
@@ -67,8 +73,9 @@ func (s *hostSearch) findSuspects() {
 	var domains, others []string
 	for _, placeholder := range slices.Sorted(maps.Keys(s.unknown)) {
 		_, isSpecified := s.Specified[placeholder]
+		isShownByRoute := s.guessed[placeholder] != nil && !s.hosts.fromAddresses.Has(s.variableOf(placeholder))
 		switch {
-		case isSpecified, s.known[placeholder] != nil, s.guessed[placeholder] != nil:
+		case isSpecified, s.known[placeholder] != nil, isShownByRoute:
 		case isDomainPlaceholder(placeholder):
 			domains = append(domains, s.unknown[placeholder])
 		default:
@@ -80,11 +87,13 @@ func (s *hostSearch) findSuspects() {
 	if len(h.unknown) == 0 {
 		return
 	}
-	h.suspects = filter(s.observed, func(host string) bool {
-		isExternal := strings.Contains(host, ".") && naming.ShortName(host) == host
-		isDefined := h.inMesh.Has(host) || h.matchesWildcard(host) || h.public.Has(host)
-		return isExternal && !isDefined && s.secrets.VariableIn(host) == ""
-	})
+	h.suspects = filter(s.observed, func(host string) bool { return h.isUndefined(host) && s.secrets.VariableIn(host) == "" })
+}
+
+// isUndefined reports an external host that neither the mesh nor the repository defines.
+func (h *SecretHosts) isUndefined(host string) bool {
+	isExternal := strings.Contains(host, ".") && naming.ShortName(host) == host
+	return isExternal && !h.inMesh.Has(host) && !h.matchesWildcard(host) && !h.public.Has(host)
 }
 
 // WarningAfter lists the hosts in an update and in the redacted traffic data that might contain the value of a variable.

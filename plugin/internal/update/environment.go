@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/mesh-audit/mesh-audit/internal/advise/delivery"
+	"github.com/mesh-audit/mesh-audit/internal/load/git/gitignore"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/load/traffic"
@@ -34,14 +35,30 @@ func EnvironmentOf(repository *delivery.Repository, in Input) (*Environment, err
 	return e, err
 }
 
-// EnvironmentWithTraffic returns the only environment whose traffic setting lists a file, or nil.
-func EnvironmentWithTraffic(settingsFile, trafficFile string) (*Environment, error) {
-	all, err := settings.Load(settingsFile)
-	users := environmentsUsing(all, trafficFile)
-	if len(users) != 1 {
-		return nil, err
+// EnvironmentOfTraffic returns the only environment whose traffic setting lists a file. For any other file that can be committed,
+// it returns the selected environment, and otherwise nil.
+func EnvironmentOfTraffic(ctx context.Context, in Input, trafficFile string) (_ *Environment, isListed bool, err error) {
+	var all settings.File
+	if in.SettingsFile != "none" {
+		all, err = settings.Load(in.SettingsFile)
 	}
-	return &Environment{Name: users[0], all: all}, nil
+	users := environmentsUsing(all, trafficFile)
+	switch {
+	case err != nil:
+		return nil, false, err
+	case len(users) == 1:
+		return &Environment{Name: users[0], all: all}, true, nil
+	case len(users) > 1, canBeCommitted(ctx, trafficFile):
+		return &Environment{Name: in.Environment, all: all}, false, nil
+	}
+	return nil, false, nil
+}
+
+// canBeCommitted reports a file in the current Git repository that Git does not ignore. The file need not exist.
+func canBeCommitted(ctx context.Context, name string) bool {
+	here := source.Open(nil, ".")
+	isInside := source.Contains(source.RealPath(here.Root().Key()), source.RealPath(name))
+	return here.InGit() && isInside && len(gitignore.Matching(ctx, ".", []string{name})) == 0
 }
 
 func environmentsUsing(all settings.File, trafficFile string) []string {

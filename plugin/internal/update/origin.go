@@ -18,6 +18,8 @@ type Origin struct {
 	// Context is the kubeconfig context of the mesh or of Prometheus. It can be empty.
 	Context        string
 	HasContextFlag bool
+	// IsTrafficOfContext reports that Prometheus was reached through that context, instead of a URL or file that the user named.
+	IsTrafficOfContext bool
 	// Environment is the value of --environment. It can be empty.
 	Environment string
 	// Mesh is the input without any overlay. It can be nil.

@@ -120,6 +120,10 @@ func (e *Environment) checkWorkloads(origin Origin) (note string, err error) {
 		remedy := fmt.Sprintf("Specify --environment %s. If the data is from %s, confirm that with --environment %s.",
 			shell.Quote(better), e.Name, shell.Quote(e.Name))
 		return "", &Incomplete{Reason: problem + " " + remedy}
+	case len(equal) > 0 && !isConfirmed && origin.IsTrafficOfContext:
+		reason := fmt.Sprintf("The data of context %s fits environment %s and %s equally. Specify its environment, as in --environment %s.",
+			origin.Context, e.Name, textui.Examples(equal, shownExamples), shell.Quote(e.Name))
+		return "", &Incomplete{Reason: reason}
 	case len(equal) > 0 && !isConfirmed:
 		return fmt.Sprintf("note: the data is assumed to be from environment %s, but it fits %s equally. To choose, specify --environment.",
 			e.Name, textui.Examples(equal, shownExamples)), nil
