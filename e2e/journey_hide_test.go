@@ -34,25 +34,26 @@ func (j *journey) reduceInCluster() {
 	must(j.T, j.create(j.Context(), []byte(nodeServices())))
 	control := startIstiod(j.T, j.cluster, "PILOT_ENABLE_AMBIENT=true") // as the profile in mesh.yaml sets it
 	before := j.sentBytes(control)
-	var pasted []string
-	for _, line := range commandsIn(pageSection(j.T, "getting-started.md", "Reduce proxy configuration in a cluster")) {
-		if commands := annotateCommand.FindAllString(j.run(line), -1); len(commands) > 0 {
-			pasted = j.hideServices(control, line, before)
+	steps := commandsIn(pageSection(j.T, "getting-started.md", "Reduce proxy configuration in a cluster"))
+	rollback := slices.Index(steps, "kubectl delete -f sidecars.yaml")
+	var pasted, restoring []string
+	for _, line := range steps[:rollback] {
+		if annotateCommand.MatchString(j.run(line)) {
+			pasted, restoring = j.hideServices(control, line, before)
 		}
 	}
-	if len(pasted) != 2 {
-		j.Fatalf("want one command with --overwrite and one without, got %q", pasted)
+	if len(pasted) != 2 || len(restoring) != 1 {
+		j.Fatalf("want one command with --overwrite, one without, and one that restores a value, got %q and %q", pasted, restoring)
 	}
 	j.only("billing/", j.run("kubectl get sidecar -n shop default -o jsonpath={.spec}"))
 
 	j.unread = j.unread[slices.IndexFunc(j.unread, func(s string) bool { return strings.HasPrefix(s, "Check the Sidecars daily") }):]
 	j.installDailyCheck()
 
-	j.run("kubectl delete -f sidecars.yaml")
+	j.run(steps[rollback:]...)
+	j.run(restoring...)
 	for _, command := range pasted {
-		if strings.Contains(command, "--overwrite") {
-			j.run(strings.Replace(command, "exportTo=.", "exportTo='*'", 1))
-		} else {
+		if !strings.Contains(command, "--overwrite") {
 			j.run(strings.Replace(command, "exportTo=.", "exportTo-", 1))
 		}
 	}
@@ -60,16 +61,21 @@ func (j *journey) reduceInCluster() {
 }
 
 // hideServices runs the commands that a suggest command prints for a context whose name needs quotes, and returns them.
-func (j *journey) hideServices(control *istiod, suggest string, before int64) []string {
+// It also returns the commands that restore the overwritten values.
+func (j *journey) hideServices(control *istiod, suggest string, before int64) (commands, restoring []string) {
 	j.useContext(j.T, "prod's cluster")
 	j.useContext(j.T, "prod-eu")
 	suggest += ` --context "prod's cluster"`
 	saving := j.shell(suggest + " -o 'jsonpath={.notes[?(@.commands)].saving.bytes}'").stdout
 	promised, err := strconv.ParseInt(saving, 10, 64)
 	must(j.T, err)
-	commands := annotateCommand.FindAllString(j.run(suggest), -1)
-	for _, command := range commands {
+	for _, command := range annotateCommand.FindAllString(j.run(suggest), -1) {
 		j.only("--context", command)
+		if strings.HasSuffix(command, "exportTo=.") {
+			commands = append(commands, command)
+		} else {
+			restoring = append(restoring, command)
+		}
 	}
 	j.run(commands...)
 	j.awaitSentBytes(control, "the promised saving", before-promised)
@@ -77,7 +83,7 @@ func (j *journey) hideServices(control *istiod, suggest string, before int64) []
 	if again := j.run(suggest); annotateCommand.MatchString(again) {
 		j.Errorf("a second run prints commands:\n%s", again)
 	}
-	return commands
+	return commands, restoring
 }
 
 // sentBytes returns the size of the configuration that istiod sends to all proxies.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/input"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
@@ -12,6 +14,7 @@ import (
 
 // readMesh reads the input, in which a cluster or its snapshot supplies what the manifests cannot render.
 func (f *suggestFlags) readMesh(ctx context.Context, g *global) (*input.Mesh, error) {
+	f.input.onSidecar = func(m metav1.Object) { f.LiveSidecars = append(f.LiveSidecars, m) }
 	hasTypedPaths := f.input.flags.Changed("filename") || f.input.flags.Changed("kustomize")
 	overlay := update.Overlay{IsEnvironment: g.sources.Environment != "" && !hasTypedPaths}
 	if overlay.IsEnvironment && g.sources.HasOnlyManifests() && f.traffic.server.context != "" {

@@ -85,7 +85,8 @@ func TestContextThatFitsTwoEnvironments(t *testing.T) {
 			t.Errorf("%s: exit code %d, want 2 and --environment:\n%s", flags, status, stderr)
 		}
 	}
-	status, _, stderr := run(t, strings.Fields("suggest --prometheus monitoring/prometheus:9090 --save-traffic prod.json --environment prod")...)
+	confirmed := strings.Fields("suggest --prometheus monitoring/prometheus:9090 --save-traffic prod.json --environment prod")
+	status, _, stderr := run(t, confirmed...)
 	if status != 0 || !strings.Contains(stderr, "Saved the traffic") {
 		t.Errorf("--environment: exit code %d, want 0:\n%s", status, stderr)
 	}

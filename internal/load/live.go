@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/discovery"
@@ -36,6 +37,9 @@ type LiveOptions struct {
 	// Fairness also reads the API server's FlowSchemas and priority levels, and tells
 	// Stats, which must not be nil, who is asking.
 	Fairness bool
+	// OnSidecar receives the complete metadata of each Sidecar, of which a snapshot keeps only a part. It can be nil.
+	// Only one goroutine calls it.
+	OnSidecar func(metav1.Object)
 	// Stats is filled with what was asked of the API server, whether reading
 	// succeeds or not; nil: it is not wanted.
 	Stats *result.APIStats

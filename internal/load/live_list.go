@@ -112,7 +112,12 @@ func (l *live) readVersion(ctx context.Context, k liveKind, gvr schema.GroupVers
 
 func (l *live) pages(ctx context.Context, k liveKind, gvr schema.GroupVersionResource, namespace string) (*snapshot.Builder, error) {
 	b := snapshot.NewBuilder()
-	return b, l.eachObject(ctx, k, gvr, namespace, b, func(obj runtime.Object) error { return k.accept(b, obj) })
+	return b, l.eachObject(ctx, k, gvr, namespace, b, func(obj runtime.Object) error {
+		if m, hasMetadata := obj.(metav1.Object); hasMetadata && k.Kind == "Sidecar" && l.options.OnSidecar != nil {
+			l.options.OnSidecar(m)
+		}
+		return k.accept(b, obj)
+	})
 }
 
 // eachObject visits the objects of all pages. Those that cannot be decoded become gaps of b.

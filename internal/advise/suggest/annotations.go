@@ -6,26 +6,54 @@ import (
 
 	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // restoreAnnotations adds the annotations that a snapshot does not store to the updated Sidecars.
 // It returns the Sidecars whose annotations are unknown.
 func (p *proposer) restoreAnnotations(proposals []Proposal) (unknown []string) {
-	written := map[[2]string]map[string]string{}
-	for _, obj := range slices.Backward(p.Manifests) { // those of the local cluster come first, and win
-		if s, ok := obj.(*networkingv1.Sidecar); ok {
-			written[[2]string{s.Namespace, s.Name}] = s.Annotations
-		}
-	}
+	existing := p.existingSidecars()
 	for i := range proposals {
 		s := &proposals[i].sidecar
 		proposals[i].moved = s.Source.File != "" && p.Destination != nil && !p.Destination.has(s)
-		if annotations, ok := written[[2]string{s.Namespace, s.Name}]; ok {
-			s.Annotations = maps.Clone(annotations)
-			delete(s.Annotations, corev1.LastAppliedConfigAnnotation)
+		if annotations, ok := existing.annotationsOf(s); ok {
+			s.Annotations = annotations
 		} else if proposals[i].Update && !p.Destination.has(s) {
 			unknown = append(unknown, s.Namespace+"/"+s.Name)
 		}
 	}
 	return unknown
+}
+
+// existingSidecars has the complete metadata of Sidecars, by namespace and name.
+type existingSidecars map[[2]string]metav1.Object
+
+func (o *Options) existingSidecars() existingSidecars {
+	existing := existingSidecars{}
+	for _, m := range o.LiveSidecars {
+		existing[[2]string{m.GetNamespace(), m.GetName()}] = m
+	}
+	for _, obj := range slices.Backward(o.Manifests) { // those of the local cluster come first, and win
+		if m, ok := obj.(*networkingv1.Sidecar); ok {
+			existing[[2]string{m.Namespace, m.Name}] = m
+		}
+	}
+	return existing
+}
+
+// isAuthored reports a Sidecar whose manifest is in the input. The output of kubectl get does not count.
+func (e existingSidecars) isAuthored(s *sidecar) bool {
+	m, isKnown := e[[2]string{s.Namespace, s.Name}]
+	return isKnown && m.GetUID() == "" && s.Source.File != ""
+}
+
+// annotationsOf returns a copy of a Sidecar's annotations, without kubectl's record of the last apply.
+func (e existingSidecars) annotationsOf(s *sidecar) (annotations map[string]string, isKnown bool) {
+	m, isKnown := e[[2]string{s.Namespace, s.Name}]
+	if !isKnown {
+		return nil, false
+	}
+	annotations = maps.Clone(m.GetAnnotations())
+	delete(annotations, corev1.LastAppliedConfigAnnotation)
+	return annotations, true
 }

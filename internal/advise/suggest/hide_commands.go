@@ -26,16 +26,17 @@ func (n *Note) StepsWithoutCommand() []string {
 // annotateCommand is a kubectl command for some Services of one namespace.
 type annotateCommand struct {
 	namespace string
-	overwrite bool // they have the annotation, so a rollback must restore it instead of removing it
+	overwrite bool   // they have the annotation, so a rollback must restore it instead of removing it
+	earlier   string // the value of that annotation
 	services  []string
 }
 
-func (c *annotateCommand) line(kubectl string) string {
+func (c *annotateCommand) line(kubectl, exportTo string) string {
 	args := slices.Concat([]string{"svc", "-n", c.namespace}, c.services)
 	if c.overwrite {
 		args = append(args, "--overwrite")
 	}
-	return kubectl + " " + shell.Join(args...) + " " + exportToAnnotation + "=."
+	return kubectl + " " + shell.Join(args...) + " " + exportToAnnotation + "=" + shell.Quote(exportTo)
 }
 
 // hideNote makes some Services private, in one change.
@@ -56,17 +57,23 @@ func (a *advisor) hideNote(refs []result.Ref) candidate {
 		c.commandSteps = append(c.commandSteps, step)
 		commands = addToCommands(commands, service)
 	}
-	for i := range commands {
-		c.Commands = append(c.Commands, commands[i].line(cmp.Or(a.Annotate, "kubectl annotate")))
+	kubectl := cmp.Or(a.Annotate, "kubectl annotate")
+	for _, command := range commands {
+		c.Commands = append(c.Commands, command.line(kubectl, "."))
+		if command.overwrite {
+			c.RestoreCommands = append(c.RestoreCommands, command.line(kubectl, command.earlier))
+		}
 	}
 	return c
 }
 
 func addToCommands(commands []annotateCommand, service *snapshot.Meta) []annotateCommand {
-	overwrite := hasExportTo(service)
-	i := slices.IndexFunc(commands, func(c annotateCommand) bool { return c.namespace == service.Namespace && c.overwrite == overwrite })
+	earlier, overwrite := service.Annotations[exportToAnnotation]
+	i := slices.IndexFunc(commands, func(c annotateCommand) bool {
+		return c.namespace == service.Namespace && c.overwrite == overwrite && c.earlier == earlier
+	})
 	if i < 0 {
-		return append(commands, annotateCommand{service.Namespace, overwrite, []string{service.Name}})
+		return append(commands, annotateCommand{service.Namespace, overwrite, earlier, []string{service.Name}})
 	}
 	commands[i].services = append(commands[i].services, service.Name)
 	return commands

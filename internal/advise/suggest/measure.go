@@ -225,9 +225,10 @@ func (p *proposer) choose(all []Proposal) (chosen []Proposal, warnings []string)
 	}
 	unknown := p.restoreAnnotations(chosen)
 	if len(unknown) > 0 {
-		warnings = append(warnings, "The generated manifest keeps only the Istio annotations of Sidecar "+examples(unknown)+". "+
-			"Copy any other annotations into it before you apply the update.")
+		warnings = append(warnings, "The snapshot has only the Istio annotations of Sidecar "+examples(unknown)+". "+
+			"To keep any other annotations, read the cluster or the Sidecar's manifest.")
 	}
+	p.rememberReplaced(chosen)
 	return chosen, warnings
 }
 

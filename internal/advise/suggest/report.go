@@ -155,6 +155,7 @@ type Proposal struct {
 	adds     needs      // the missing hosts
 	replaces result.Ref // the Sidecar that omits them
 	sidecar  sidecar
+	earlier  *replaced // see rememberReplaced
 	rank     rank
 	saved    loads
 }
@@ -246,6 +247,8 @@ type Note struct {
 	Saving Saving   `json:"saving"`
 	// Shell commands that perform the steps in a cluster. They omit a Service that must be edited in its repository.
 	Commands []string `json:"commands,omitempty"`
+	// Shell commands that restore the values that Commands overwrites.
+	RestoreCommands []string `json:"restoreCommands,omitempty"`
 
 	name         string   // see Change
 	hidesUnused  bool     // see HidesUnused

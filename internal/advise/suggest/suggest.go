@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -28,8 +29,9 @@ type Options struct {
 	StaleDays int
 	// Logs adds the proxies' logs to Traffic. It can be nil.
 	Logs *proxylogs.Reader
-	// Manifests supply the annotations of existing Sidecars, which a snapshot omits.
-	Manifests []runtime.Object
+	// Manifests and LiveSidecars supply the annotations of existing Sidecars, which a snapshot omits.
+	Manifests    []runtime.Object
+	LiveSidecars []metav1.Object
 	// Destination is nil unless the proposals update existing files.
 	Destination *Destination
 	// Secrets are the values that the manifests must not contain.

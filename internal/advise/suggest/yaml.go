@@ -80,31 +80,45 @@ func (p *Proposal) applyOrder() delivery.ApplyOrder {
 
 // YAML returns the Sidecar's manifest, with the evidence for each host as a comment.
 func (p *Proposal) YAML() (string, error) {
+	root, err := manifestNode(&p.sidecar)
+	if err != nil {
+		return "", err
+	}
+	hosts := p.Hosts
+	for _, listener := range yamledit.Field(yamledit.Field(root, "spec"), "egress").Content {
+		for _, host := range yamledit.Field(listener, "hosts").Content {
+			host.LineComment, hosts = textui.Clean(hosts[0].Evidence), hosts[1:]
+		}
+	}
+	root.HeadComment = strings.TrimSuffix(silenceComment(p.Silent), "\n")
+	earlier, err := p.earlier.comment()
+	if err != nil {
+		return "", err
+	}
+	text, err := encodeManifest(root)
+	return earlier + text, err
+}
+
+func manifestNode(s *sidecar) (*yaml.Node, error) {
 	type metadata struct {
 		Name        string            `json:"name"`
 		Namespace   string            `json:"namespace"`
 		Labels      map[string]string `json:"labels,omitempty"`
 		Annotations map[string]string `json:"annotations,omitempty"`
 	}
-	s := &p.sidecar
 	// Kubernetes' encoder quotes values such as "yes" that kubectl would read as booleans.
 	plain, err := kyaml.Marshal(map[string]any{
 		"apiVersion": "networking.istio.io/v1", "kind": "Sidecar",
 		"metadata": metadata{s.Name, s.Namespace, s.Labels, s.Annotations}, "spec": s.Spec,
 	})
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	var document yaml.Node
 	if err := yaml.Unmarshal(plain, &document); err != nil {
-		return "", err
+		return nil, err
 	}
-	root, hosts := document.Content[0], p.Hosts
-	for _, listener := range yamledit.Field(yamledit.Field(root, "spec"), "egress").Content {
-		for _, host := range yamledit.Field(listener, "hosts").Content {
-			host.LineComment, hosts = textui.Clean(hosts[0].Evidence), hosts[1:]
-		}
-	}
+	root := document.Content[0]
 	// REGISTRY_ONLY is the enum's zero value, which protobuf omits. Reviewers need to see it.
 	if policy := s.Spec.GetOutboundTrafficPolicy(); policy != nil && policy.GetMode() == 0 {
 		node := yamledit.Field(yamledit.Field(root, "spec"), "outboundTrafficPolicy")
@@ -113,7 +127,10 @@ func (p *Proposal) YAML() (string, error) {
 			node.Content = append(node.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: text})
 		}
 	}
-	root.HeadComment = strings.TrimSuffix(silenceComment(p.Silent), "\n")
+	return root, nil
+}
+
+func encodeManifest(root *yaml.Node) (string, error) {
 	var out bytes.Buffer
 	encoder := yaml.NewEncoder(&out)
 	encoder.SetIndent(2)
@@ -121,6 +138,6 @@ func (p *Proposal) YAML() (string, error) {
 	if err := encoder.Encode(root); err != nil {
 		return "", err
 	}
-	err = encoder.Close()
+	err := encoder.Close()
 	return out.String(), err
 }

@@ -73,6 +73,9 @@ func hidingSection(r *suggest.Report) htmlreport.Section {
 		notes = append(notes, textui.Note{Label: "change", Text: step})
 	}
 	notes = append(notes, textui.Note{Label: "risk", Text: n.Risk})
+	if len(n.RestoreCommands) > 0 {
+		notes = append(notes, textui.Note{Label: "restore", Code: strings.Join(n.RestoreCommands, "\n")})
+	}
 	return htmlreport.Section{Title: "Unused Services", Findings: []textui.Finding{{Headline: hidingHeading(n), Notes: notes}}}
 }
 

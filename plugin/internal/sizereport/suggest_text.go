@@ -130,6 +130,10 @@ func (r *suggestPage) printHiding(p *textui.Printer) {
 	section.Code(strings.Join(note.Commands, "\n"))
 	printSome(section, note.StepsWithoutCommand(), r.rows, section.Text)
 	section.Text(note.Risk)
+	if len(note.RestoreCommands) > 0 {
+		section.Text("To restore the overwritten values, keep these commands:")
+		section.Code(strings.Join(note.RestoreCommands, "\n"))
+	}
 }
 
 func (r *suggestPage) printChanges(p *textui.Printer) {
