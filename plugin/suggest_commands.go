@@ -3,6 +3,7 @@ package plugin
 import (
 	"bytes"
 	"cmp"
+	"net/url"
 	"os"
 	"slices"
 
@@ -123,9 +124,16 @@ func repeatOnly(cmd *cobra.Command, name string, flags ...string) string {
 }
 
 // repeatedValue replaces standard input, which cannot be read again, with the file in which reports advise saving it.
+// It also removes the credentials from a URL.
 func repeatedValue(flag *pflag.Flag, value string) string {
 	if value == load.Stdin && (flag.Name == "filename" || flag.Name == "on") {
 		return sizereport.InputFile
+	}
+	if flag.Name == "prometheus" {
+		if address, err := url.Parse(value); err == nil && address.User != nil {
+			address.User = nil
+			return address.String()
+		}
 	}
 	return value
 }

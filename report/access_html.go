@@ -32,8 +32,13 @@ func AccessHTML(out io.Writer, r *result.AccessReport, input string) error {
 	for i := range r.Entries {
 		links[i] = linkOf(&r.Entries[i])
 		l := &links[i]
-		table.Add(htmlreport.Text(l.Target), htmlreport.Text(l.Clients), htmlreport.Text(l.Allowed), htmlreport.Text(l.TLS),
-			htmlreport.Text(listText(mapped(r.Entries[i].Policies, func(p result.Ref) string { return p.Name }), namedClients)))
+		clients := htmlreport.Text(l.Clients)
+		if e := &r.Entries[i]; e.ClientKind != result.ClientWithoutProxy && !slices.Contains(entryClients(e).Patterns, result.ExternalClients) {
+			clients = htmlreport.Abbreviated(l.Clients, entryClients(e).Clients)
+		}
+		policies := mapped(r.Entries[i].Policies, func(p result.Ref) string { return p.Name })
+		table.Add(htmlreport.Text(l.Target), clients, htmlreport.Text(l.Allowed), htmlreport.Text(l.TLS),
+			htmlreport.Abbreviated(listText(policies, namedClients), policies))
 	}
 	unreachable := htmlreport.NewTable("Not reachable", "Service")
 	for _, target := range r.Unreachable {

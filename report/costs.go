@@ -156,17 +156,22 @@ func finishScope(w *textui.Printer, a *result.Audit, o ScopeOptions) error {
 }
 
 func printAdvice(w *textui.Printer, a *result.Audit, o ScopeOptions) {
-	switch advice, command := costtext.NextStep(a, o.UnfitTraffic); {
-	case command != "":
-		printCommand(w, advice, command, o)
+	switch advice, subcommand := costtext.NextStep(a, o.UnfitTraffic); {
+	case subcommand != "":
+		printCommand(w, advice, subcommand, o)
 	case advice != "":
 		w.Paragraph(advice)
 	}
 }
 
+// Command returns a command line that runs a subcommand on the input of the report.
+func (o ScopeOptions) Command(subcommand string) string {
+	return strings.TrimSpace("kubectl mesh-audit " + subcommand + " " + o.InputFlags)
+}
+
 // printCommand writes a command for the same input. It starts a new line if the command does not fit after the label.
-func printCommand(w *textui.Printer, label, command string, o ScopeOptions) {
-	command = strings.TrimSpace("kubectl mesh-audit " + command + " " + o.InputFlags)
+func printCommand(w *textui.Printer, label, subcommand string, o ScopeOptions) {
+	command := o.Command(subcommand)
 	if o.Width > 0 && textui.Width(label+command) >= o.Width {
 		label += "\n "
 	}

@@ -19,7 +19,7 @@ func (v *diffView) stats() []htmlreport.Stat {
 	}
 	stats := []htmlreport.Stat{
 		stat("Hosts with new failures", textui.Error, v.hostsOf(hasFate(result.CallFails))),
-		stat("Hosts with opened access", textui.Warning, v.hostsOf((*result.CallChange).Admitted)),
+		v.gainedStat(),
 		stat("Hosts rerouted", textui.Info, v.hostsOf(hasFate(result.CallElsewhere))),
 		stat("New lint findings", textui.Warning, len(v.Findings.New)),
 	}
@@ -30,6 +30,25 @@ func (v *diffView) stats() []htmlreport.Stat {
 		stats = append(stats, stat(acceptedHeading, textui.Info, n))
 	}
 	return append(stats, stat("Proxies changed", textui.Plain, v.Summary.Changed))
+}
+
+// gainedStat counts every host that the map can show with gained access. Only access that a policy denied before is a warning.
+func (v *diffView) gainedStat() htmlreport.Stat {
+	isOnMap := map[*result.CallChange]bool{}
+	for i := range v.Access {
+		if a := &v.Access[i]; a.Change == result.AccessGained {
+			for _, c := range v.openCalls(a) {
+				isOnMap[c] = true
+			}
+		}
+	}
+	hosts := v.hostsOf(func(c *result.CallChange) bool { return c.Fate == result.CallWorks || isOnMap[c] || c.Admitted() })
+	stat := htmlreport.Stat{Label: "Hosts with gained access", Value: textui.Number(hosts)}
+	if opened := v.hostsOf((*result.CallChange).Admitted); opened > 0 {
+		stat.Style = textui.Warning
+		stat.Detail = textui.Number(opened) + " with less protection"
+	}
+	return stat
 }
 
 // changedLinks returns the access that clients lose or gain, unless it is accepted.

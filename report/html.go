@@ -33,17 +33,33 @@ func LintHTML(out io.Writer, l *result.Lint, input string) error {
 		inconclusive.Add(htmlreport.Text(u.Rule), htmlreport.Text(refText(u.Object)), htmlreport.Text(u.Text))
 	}
 	blocking, limitations := htmlreport.Limitations(l.Diagnostics, l.Gaps)
-	page.Add(blocking, rules.Section("To read about a rule, run: kubectl mesh-audit lint RULE"), findingsSection("Findings", l.Findings),
+	page.Add(blocking, rules.Section("To read about a rule, run: kubectl mesh-audit lint RULE"), findingsSection("Findings", l.Findings, l.Rules),
 		inconclusive.Section("These checks depend on resources outside the input."), limitations)
 	return page.Write(out)
 }
 
-func findingsSection(title string, findings []result.Finding) htmlreport.Section {
-	section := htmlreport.Section{Title: title}
+// findingsSection gives each finding without a fix the general advice of its rule.
+func findingsSection(title string, findings []result.Finding, rules []result.LintRule) htmlreport.Section {
+	advice := map[string]string{}
+	for _, rule := range rules {
+		advice[rule.ID] = adviceOf(rule)
+	}
+	section := htmlreport.Section{Title: title, HasSeverities: true}
 	for i := range findings {
-		section.Findings = append(section.Findings, findingLayout(&findings[i]))
+		f := &findings[i]
+		layout := findingLayout(f)
+		if len(f.Fix)+len(f.Commands) == 0 {
+			layout.Notes = append(layout.Notes, textui.Note{Label: "advice", Text: advice[f.Rule]})
+		}
+		section.Findings = append(section.Findings, layout)
 	}
 	return section
+}
+
+// adviceOf returns a rule's description as plain text, without the first paragraph, which states the problem.
+func adviceOf(rule result.LintRule) string {
+	_, advice, _ := strings.Cut(rule.About, "\n\n")
+	return strings.Join(strings.Fields(strings.ReplaceAll(advice, "`", "")), " ")
 }
 
 // DiffHTML writes the differences between two meshes as a self-contained page, failing requests first.
@@ -79,6 +95,7 @@ func DiffHTML(out io.Writer, d *result.Diff, input string) error {
 	for _, other := range pages[1:] {
 		other.Verdict.Text = joinSentences(other.Verdict.Text, other.Summary)
 		page.Alerts = append(append(page.Alerts, other.Verdict), other.Alerts...)
+		page.Digests = append(page.Digests, other.Digests...)
 	}
 	return page.Write(out)
 }
@@ -107,6 +124,7 @@ func (e environment) page(input string) *htmlreport.Page {
 		Verdict: heading,
 		Summary: rest,
 		Stats:   view.stats(),
+		Digests: e.proxyDigests(),
 		Next:    joinSentences(next.text, next.remedy),
 	}
 	if cause, _ := view.cause(); cause != "" {
@@ -135,7 +153,7 @@ func (e environment) page(input string) *htmlreport.Page {
 	page.Add(view.movesSection())
 	page.Add(view.growthSection())
 	page.Add(view.reviewSections()...)
-	page.Add(view.acceptedSection(), findingsSection(newFindings, d.Findings.New))
+	page.Add(view.acceptedSection(), findingsSection(newFindings, d.Findings.New, d.Findings.Rules))
 	if next.command != "" {
 		page.Add(htmlreport.Section{Title: "How to accept", Listings: []htmlreport.Listing{{Title: next.accept, Code: next.command, Open: true}}})
 	}
@@ -154,9 +172,9 @@ func (e environment) page(input string) *htmlreport.Page {
 	if max(d.Summary.MostGrowth.Percent(), -d.Summary.LeastGrowth.Percent()) < chartedGrowth {
 		sizeSection.Charts = nil
 	}
-	page.Add(view.orderSection(), sizeSection, view.inputsSection(),
-		view.changesSection(), view.oneSidedSection(removedHeading, d.Gone), view.oneSidedSection(addedHeading, d.New),
-		findingsSection(fixedFindings, d.Findings.Fixed), limitations)
+	page.Add(view.orderSection(), view.changesSection(),
+		view.oneSidedSection(removedHeading, d.Gone), view.oneSidedSection(addedHeading, d.New), sizeSection, view.inputsSection(),
+		findingsSection(fixedFindings, d.Findings.Fixed, nil), limitations)
 	return page
 }
 
@@ -194,15 +212,16 @@ func (v *diffView) inputsSection() htmlreport.Section {
 const maxSidecarRows = 200
 
 func (v *diffView) changesSection() htmlreport.Section {
-	table := htmlreport.NewTable("Proxy configuration", "Change", "Envoy resource", "Proxies", "Cause")
+	table := htmlreport.NewTable(changesHeading, "Envoy resource", "Change", "Proxies", "Workloads", "Cause")
 	for _, b := range v.blocks() {
 		kind, cause := htmlreport.Text(changeKinds[b.kind].heading), htmlreport.Text(b.why())
+		proxies, workloads := htmlreport.Int(b.audience.Proxies), v.workloadsCell(b)
 		if b.folded != nil && b.exceeds(maxSidecarRows) {
-			table.Add(kind, htmlreport.Text(b.summary()), htmlreport.Int(b.audience.Proxies), cause)
+			table.Add(htmlreport.Text(b.summary()), kind, proxies, workloads, cause)
 			continue
 		}
 		for _, line := range b.lines() {
-			table.Add(kind, htmlreport.Text(line), htmlreport.Int(b.audience.Proxies), cause)
+			table.Add(htmlreport.Text(line), kind, proxies, workloads, cause)
 		}
 	}
 	texts := []string{v.costText()}

@@ -22,7 +22,10 @@ func SimulationHTML(out io.Writer, s *result.Simulation, input string, diagnosti
 	page := &htmlreport.Page{Command: "capacity simulate", Subject: "Scenario: " + s.Event, Input: input}
 	page.Verdict, page.Alerts = simulationMessages(s)
 	blocking, limitations := htmlreport.Limitations(diagnostics, s.Gaps)
-	if blocking.Tables[0].Len() > 0 {
+	isIncomplete := blocking.Tables[0].Len() > 0
+	if isIncomplete && page.Verdict.Style == textui.Error {
+		page.Alerts = append(page.Alerts, htmlreport.Message{Style: textui.Warning, Label: "INCOMPLETE:", Text: incompleteText + "."})
+	} else if isIncomplete {
 		page.Verdict.Style, page.Verdict.Label = textui.Warning, "INCOMPLETE:"
 	}
 	page.Add(blocking)
@@ -63,9 +66,36 @@ func simulationMessages(s *result.Simulation) (verdict htmlreport.Message, other
 	istiods := slices.Clone(s.Istiods)
 	slices.SortStableFunc(istiods, func(a, b result.Simulated) int { return severity(a) - severity(b) })
 	for i := range istiods {
-		others = append(others, htmlreport.Message{Text: simulated(s.Event, &istiods[i]).texts[0]})
+		style, label := simulationLabel(&istiods[i])
+		others = append(others, htmlreport.Message{Style: style, Label: label, Text: simulated(s.Event, &istiods[i]).texts[0]})
 	}
 	return others[0], others[1:]
+}
+
+func simulationLabel(s *result.Simulated) (textui.Style, string) {
+	switch {
+	case s.Connections == 0:
+	case s.After == 0:
+		return textui.Error, "OUTAGE:"
+	case s.Outgrown > 0:
+		return textui.Error, "OUT OF MEMORY:"
+	case s.Outage > 0 || s.Hottest > s.Comfortable:
+		return textui.Warning, "WARNING:"
+	}
+	return textui.Plain, ""
+}
+
+// busiestPodStat compares the peak with what the pod's memory allows.
+func busiestPodStat(s *result.Simulated) htmlreport.Stat {
+	stat := htmlreport.Stat{
+		Label: "Connections on the busiest pod", Value: textui.Number(s.Hottest), Detail: "Its memory allows " + textui.Number(s.Bears),
+	}
+	if s.Outgrown > 0 {
+		stat.Style = textui.Error
+	} else if s.Hottest > s.Comfortable {
+		stat.Style = textui.Warning
+	}
+	return stat
 }
 
 func simulationStats(s *result.Simulated) []htmlreport.Stat {
@@ -83,6 +113,7 @@ func simulationStats(s *result.Simulated) []htmlreport.Stat {
 	}
 	return []htmlreport.Stat{
 		{Label: "Connections", Value: textui.Number(s.Connections)},
+		busiestPodStat(s),
 		{Label: "Ready istiod pods", Value: pods},
 		{Label: "Time until balanced", Value: balanced},
 		{Label: "Rejected connection attempts", Value: textui.Number(s.Refused)},

@@ -18,15 +18,17 @@ import (
 
 // Page is a report. All of its strings are treated as untrusted text.
 type Page struct {
-	Command  string // such as "diff"
-	Subject  string // a summary of what was analyzed
-	Input    string // its source and the filters that apply
-	Verdict  Message
-	Summary  string // continues the verdict below the heading; may be empty
-	Alerts   []Message
-	Next     string // the next step; may be empty
-	Stats    []Stat
-	Sections []Section
+	Command     string // such as "diff"
+	Subject     string // a summary of what was analyzed
+	Input       string // its source and the filters that apply
+	Verdict     Message
+	Summary     string // continues the verdict below the heading; may be empty
+	Alerts      []Message
+	Next        string // the next step; may be empty
+	NextCommand string // follows Next; may be empty
+	Digests     []Digest
+	Stats       []Stat
+	Sections    []Section
 }
 
 // Message is a sentence with an optional emphasized label, such as "BREAKING:".
@@ -35,11 +37,19 @@ type Message struct {
 	Label, Text string
 }
 
+// Digest is a short list in the header. The label of each line is a marker, such as "+".
+type Digest struct {
+	Title   string
+	Lines   []Message
+	Section string // the title of the section with the details; may be empty
+}
+
 // Stat is a headline figure.
 type Stat struct {
 	Value, Label string
 	Detail       string // a line below the value; may be empty
 	Style        textui.Style
+	Section      string // the title of the section that the figure links to; may be empty
 }
 
 // Section is a part of the page. Its fields appear in this order.
@@ -51,6 +61,8 @@ type Section struct {
 	Groups   []Group
 	Tables   []*Table
 	Listings []Listing
+	// HasSeverities is true if the styles of the findings are severities, by which the reader can filter.
+	HasSeverities bool
 }
 
 // Group has the changed requests with one cause.
@@ -120,7 +132,7 @@ var styleClasses = map[textui.Style]string{
 func (p *Page) Write(w io.Writer) error {
 	t, err := template.New("page").Funcs(template.FuncMap{
 		"class": func(s textui.Style) string { return styleClasses[s] }, "anchor": anchor, "text": textui.Clean,
-		"number": textui.Number,
+		"number": textui.Number, "hasSection": p.hasSection,
 	}).Parse(pageTemplate)
 	if err != nil {
 		return err
@@ -134,6 +146,10 @@ func (p *Page) Write(w io.Writer) error {
 		return err
 	}
 	return buffered.Flush()
+}
+
+func (p *Page) hasSection(title string) bool {
+	return slices.ContainsFunc(p.Sections, func(s Section) bool { return s.Title == title })
 }
 
 // sourceHash identifies an inline element in a Content Security Policy. Browsers hash it with LF line endings.

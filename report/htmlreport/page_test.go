@@ -1,6 +1,7 @@
 package htmlreport
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -23,6 +24,9 @@ func TestEveryFieldIsEscaped(t *testing.T) {
 	table.Add(Text(name), Number(1, name))
 	p := &Page{Command: name, Subject: name, Input: name, Verdict: Message{Label: name, Text: name}, Next: name}
 	p.Stats = []Stat{{Label: name, Value: name}}
+	p.NextCommand = name
+	p.Digests = []Digest{{Title: name, Lines: []Message{{Label: name, Text: name}}, Section: name}}
+	table.Add(Abbreviated("others", []string{name}), Number(2, name))
 	names := []string{name}
 	p.Add(Section{
 		Title: name, Text: name, Tables: []*Table{table}, Listings: []Listing{{Title: name, Code: name}},
@@ -34,7 +38,7 @@ func TestEveryFieldIsEscaped(t *testing.T) {
 		Findings: []textui.Finding{{Label: name, Headline: name, Location: name, Notes: []textui.Note{{Label: name, Text: name, Code: name}}}},
 	})
 	page := render(t, p)
-	if strings.Contains(page, "<marquee") || strings.Count(page, "</script>") != 2 || !strings.Contains(page, "<td>&#34;&gt;&lt;/script&gt;") {
+	if strings.Contains(page, "<marquee") || strings.Count(page, "</script>") != 3 || !strings.Contains(page, "<td>&#34;&gt;&lt;/script&gt;") {
 		t.Error("a name became markup")
 	}
 }
@@ -54,6 +58,19 @@ func TestOmittedRowsAreCounted(t *testing.T) {
 func TestSizeChanges(t *testing.T) {
 	got := SizeChanges([]SizeChange{{"a", 1, 100, 200}, {"b", 1, 100, 20}, {"b", 3, 200, 100}, {"same", 9, 5, 5}}).Charts[0].Changes
 	if want := []SizeChange{{"b", 4, 175, 80}, {"a", 1, 100, 200}}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestAbbreviatedCellsShareTheirLists(t *testing.T) {
+	most := []string{"d", "a", "b"}
+	table := NewTable("Clients", "Names")
+	table.Add(Abbreviated("3 workloads (a, ...)", most))
+	table.Add(Abbreviated("3 workloads (a, ...)", most))
+	table.Add(Abbreviated("a, b", []string{"a", "b"}))
+	table.Add(Abbreviated("b and 1 more", []string{"b", "c"}))
+	want := &NameLists{Names: []string{"a", "b", "c", "d"}, Ranges: [][][2]int{{{0, 1}, {3, 3}}, {{1, 2}}}}
+	if got := table.Lists(); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

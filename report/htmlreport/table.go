@@ -21,16 +21,23 @@ type Table struct {
 	Omitted   int // rows beyond maxRows
 	columns   []string
 	rows      [][]Cell
+	lists     lists
 }
 
 // Cell is text, or a formatted number that sorts by its value.
 type Cell struct {
 	text, value string
-	total       int64 // if set, a bar shows the value as a share of it
+	total       int64    // if set, a bar shows the value as a share of it
+	names       []string // the complete list that the text abbreviates
+	list        int      // the position of that list in the table, counted from 1
 }
 
 // Text returns a cell that sorts alphabetically.
 func Text(text string) Cell { return Cell{text: text} }
+
+// Abbreviated returns a cell whose text names at most some of the names. The reader can expand and search the complete list.
+// Cells with the same names should share one slice.
+func Abbreviated(text string, names []string) Cell { return Cell{text: text, names: names} }
 
 // Number returns a cell that shows text and sorts by value.
 func Number(value int64, text string) Cell {
@@ -58,6 +65,9 @@ func (t *Table) Add(cells ...Cell) {
 	if len(t.rows) == maxRows {
 		t.Omitted++
 		return
+	}
+	for i := range cells {
+		cells[i].list = t.lists.add(cells[i])
 	}
 	t.rows = append(t.rows, cells)
 }
@@ -110,7 +120,7 @@ func (t *Table) HTML() template.HTML {
 		for _, cell := range row {
 			switch cell.value {
 			case "":
-				write("<td>", cell.text)
+				write(textTag(cell), cell.text)
 			case strings.ReplaceAll(cell.text, ",", ""): // the script reads the value from the text, which keeps a large page small
 				write("<td data-n>", cell.text)
 			default:
@@ -122,6 +132,13 @@ func (t *Table) HTML() template.HTML {
 		}
 	}
 	return template.HTML(b.String())
+}
+
+func textTag(cell Cell) string {
+	if cell.list == 0 {
+		return "<td>"
+	}
+	return "<td data-list=" + strconv.Itoa(cell.list-1) + ">"
 }
 
 var gapKinds = map[result.GapKind]string{result.Unread: "not read", result.Unmodelled: "not modeled", result.Assumed: "assumed"}

@@ -23,7 +23,7 @@ import (
 
 // ScopeHTML writes the size of every proxy's configuration and the services that cause it. input describes the source and filters.
 // The computation must have costs.
-func ScopeHTML(w io.Writer, c *audit.Computation, input string, hasUnfitTraffic bool) error {
+func ScopeHTML(w io.Writer, c *audit.Computation, input string, o report.ScopeOptions) error {
 	a := unseen.WithoutSidecars(c.Audit)
 	page := &htmlreport.Page{Command: "scope", Subject: meshText(&a.Mesh), Input: input}
 	page.Verdict.Text = "No proxies were found. Check the input files, the -n and -l filters, and --inject."
@@ -34,12 +34,12 @@ func ScopeHTML(w io.Writer, c *audit.Computation, input string, hasUnfitTraffic 
 	}
 	blocking, limitations := htmlreport.Limitations(a.Diagnostics, a.Gaps)
 	addUsageLimitations(limitations.Tables[0], a, c.Mesh().Snapshot)
-	advice, command := costtext.NextStep(a, hasUnfitTraffic)
-	if command != "" {
-		advice += " kubectl mesh-audit " + command
-	}
-	if len(a.Proxies) > 0 {
+	if advice, subcommand := costtext.NextStep(a, o.UnfitTraffic); len(a.Proxies) > 0 {
 		page.Next = advice
+		if subcommand != "" {
+			page.Next = strings.TrimSpace(o.InputStep + " " + advice)
+			page.NextCommand = o.Command(subcommand)
+		}
 	}
 	if blocking.Tables[0].Len() > 0 {
 		page.Verdict.Style, page.Verdict.Label = textui.Warning, "INCOMPLETE:"
@@ -60,7 +60,7 @@ func ScopeHTML(w io.Writer, c *audit.Computation, input string, hasUnfitTraffic 
 	for i := range matrix.Charts {
 		matrix.Charts[i].Finding = "Bytes that each proxy receives, by namespace." // the cards have the average
 	}
-	page.Add(blocking, largestResources(a), matrix, namespaceCosts(a.Costs), services(a), proxies(a),
+	page.Add(blocking, largestResources(a), unusedServices(a), matrix, namespaceCosts(a.Costs), services(a), proxies(a),
 		assumedSidecars(c.Audit), unusedSubsets(a.Costs), limitations)
 	return page.Write(w)
 }
@@ -122,8 +122,10 @@ func scopeStats(a *result.Audit) []htmlreport.Stat {
 	}
 	stats := []htmlreport.Stat{size, received}
 	if costtext.HasUnused(a) {
-		stats = append(stats,
-			htmlreport.Stat{Label: "Unused services", Value: textui.Number(a.Usage.UnusedServices), Detail: costtext.UnusedShare(a)})
+		stats = append(stats, htmlreport.Stat{
+			Label: unusedServicesHeading, Value: textui.Number(a.Usage.UnusedServices), Detail: costtext.UnusedShare(a),
+			Section: unusedServicesHeading,
+		})
 	}
 	if costtext.HasScopedCount(a) {
 		scoped := textui.Number(a.Costs.Scoped) + " of " + textui.Number(a.Costs.Sidecars)
@@ -160,6 +162,19 @@ func largestResources(a *result.Audit) htmlreport.Section {
 	}
 	section.Tables = append(section.Tables, kinds)
 	return section
+}
+
+const unusedServicesHeading = "Unused services"
+
+func unusedServices(a *result.Audit) htmlreport.Section {
+	table := htmlreport.NewTable(unusedServicesHeading, "Service", "Defined by", "Proxies", "Per proxy", "Total")
+	for i := range a.Services {
+		if s := &a.Services[i]; s.Unused {
+			table.Add(htmlreport.Text(s.Host), htmlreport.Text(refText(s.Ref)), htmlreport.Int(s.Proxies),
+				htmlreport.Bytes(s.Bytes), htmlreport.Bytes(s.Total))
+		}
+	}
+	return table.Section("No proxy is known to need these services. " + costtext.UnusedAdvice(a))
 }
 
 // withUnused inserts the header or a cell of the column Unused, if any service is marked.

@@ -3,6 +3,11 @@ import { element } from "./dom";
 import { count, integer } from "./format";
 import { drawMatrix } from "./matrix";
 
+/** Reports whether a link has one source that stands for all of its members. */
+export function isGroup(link: Link): boolean {
+  return (link.members?.length ?? 0) > (link.sources?.length ?? 0);
+}
+
 /** Describes links with their paths and deciding policies. The first few are expanded. */
 export function describeLinks(links: Link[]): HTMLElement[] {
   const fact = (label: string, text: string) => element("p", "", element("span", "muted", `${label}: `), text);
@@ -12,6 +17,7 @@ export function describeLinks(links: Link[]): HTMLElement[] {
       "details",
       "",
       element("summary", "", `${link.clients} → ${link.target}`),
+      ...(isGroup(link) ? [element("p", "members", element("span", "muted", "Clients: "), link.members?.join(", ") ?? "")] : []),
       ...(link.change ? [fact("After", link.allowed)] : [fact("Allowed", link.allowed), fact("TLS", link.tls), fact("Policies", policies)]),
       element("ol", "path", ...(link.path ?? []).map((step) => element("li", "", step))),
     );

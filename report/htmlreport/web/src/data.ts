@@ -1,4 +1,4 @@
-// The chart data that Go embeds in the page. chart.go and access.go document the fields.
+// The data that Go embeds in the page. chart.go, access.go and lists.go document the fields.
 
 export interface Chart {
   finding: string;
@@ -77,4 +77,9 @@ export interface Timeline {
   limit: number;
   limitLabel: string;
   peak: number;
+}
+
+export interface NameLists {
+  names: string[];
+  ranges: [first: number, last: number][][];
 }

@@ -1,5 +1,5 @@
 import { Graph, layout } from "@dagrejs/dagre";
-import { describeLinks } from "./access";
+import { describeLinks, isGroup } from "./access";
 import type { Link } from "./data";
 import { element, inspectorWidth, isWide, legend, svg } from "./dom";
 import { clip, textWidth } from "./format";
@@ -11,6 +11,9 @@ interface Shape {
 }
 
 interface Box extends Shape {
+  id: string;
+  /** The workloads that a client stands for. */
+  members: string[];
   role: "client" | "gateway" | "target";
   width: number;
   height: number;
@@ -42,15 +45,18 @@ function arrange(links: Link[]): { boxes: Box[]; arrows: Arrow[]; width: number;
   const boxes = new Map<string, Box>();
   const arrows = new Map<string, Arrow>();
   const addBox = (role: Box["role"], name: string, link: Link) => {
-    const id = `${role} ${name}`;
-    const box: Box = boxes.get(id) ?? { role, name, links: [], width: Math.min(textWidth(name), maxLabelWidth) + 18, height: 28 };
+    // Different groups can have the same abbreviated name.
+    const members = role === "client" && isGroup(link) ? (link.members ?? []) : [name];
+    const id = `${role} ${name} ${members}`;
+    const width = Math.min(textWidth(name), maxLabelWidth) + 18;
+    const box: Box = boxes.get(id) ?? { id, role, name, members, links: [], width, height: 28 };
     if (!box.links.includes(link)) box.links.push(link);
     boxes.set(id, box);
     graph.setNode(id, box);
     return box;
   };
   const addArrow = (from: Box, to: Box, link: Link) => {
-    const ends = [`${from.role} ${from.name}`, `${to.role} ${to.name}`] as const;
+    const ends = [from.id, to.id] as const;
     const id = JSON.stringify(ends);
     const minlen = from.role === "client" && to.role === "target" ? 2 : 1;
     const arrow: Arrow = arrows.get(id) ?? { name: `${from.name} → ${to.name}`, links: [], from, to, minlen };
@@ -106,6 +112,34 @@ function drawArrow({ name, links, from, to, points = [] }: Arrow): SVGElement {
   );
 }
 
+/** An entry of the picker. */
+interface Choice extends Shape {
+  label: string;
+  /** The node that was chosen, unless the workload appears only in groups. */
+  box?: Box;
+  /** The client nodes whose access applies. Without them, the access of every client applies. */
+  clients?: Box[];
+}
+
+/** Lists the nodes, and then the workloads without a node. A client also has the access of each group that contains it. */
+function choicesOf(boxes: Box[]): Choice[] {
+  const clients = boxes.filter((box) => box.role === "client");
+  const members = clients.map((box) => new Set(box.members));
+  const from = (name: string, workloads: string[], box?: Box): Choice => {
+    const groups = clients.filter((_, i) => workloads.every((workload) => members[i]?.has(workload)));
+    return { name, label: `From ${name}`, box, clients: groups, links: [...new Set(groups.flatMap((group) => group.links))] };
+  };
+  const nodes = boxes
+    .toSorted((a, b) => b.role.localeCompare(a.role))
+    .map((box) => {
+      if (box.role === "client") return from(box.name, box.members, box);
+      return { name: box.name, label: `${box.role === "target" ? "To" : "From"} ${box.name}`, box, links: box.links };
+    });
+  const others = new Set(clients.flatMap((box) => box.members));
+  for (const box of clients) others.delete(box.name);
+  return [...nodes, ...[...others].sort().map((workload) => from(workload, [workload]))];
+}
+
 /** Draws clients, gateways and destinations as a graph, with the details of the selected node or edge. */
 export function drawGraph(links: Link[], label: string, width: number): Node[] {
   const graph = arrange(links);
@@ -122,23 +156,25 @@ export function drawGraph(links: Link[], label: string, width: number): Node[] {
   const viewBox = `0 0 ${graph.width} ${graph.height}`;
   const image = svg("svg", { class: "graph", role: "img", "aria-label": label, width: shown, viewBox }, marker, ...shapes.values());
 
-  const choices = graph.boxes.toSorted((a, b) => b.role.localeCompare(a.role));
-  const picker = element("select", "", ...choices.map((box) => new Option(`${box.role === "target" ? "To" : "From"} ${box.name}`)));
+  const choices = choicesOf(graph.boxes);
+  const picker = element("select", "", ...choices.map((choice) => new Option(choice.label)));
   const details = element("div", "");
   details.ariaLive = "polite";
   const inspector = element("div", "inspector", element("div", "controls", element("label", "", "Show access", picker)), details);
-  const select = (selected: Shape | undefined) => {
+  const select = (selected: Choice | undefined) => {
     if (!selected) return;
-    for (const [shape, node] of shapes) {
-      const onPath = shape.links.some((link) => selected.links.includes(link));
-      node.classList.toggle("selected", shape === selected || (onPath && node.classList.contains("edge")));
+    const applies = (box: Box) => box.role !== "client" || (selected.clients?.includes(box) ?? true);
+    for (const arrow of graph.arrows) {
+      const onPath = applies(arrow.from) && arrow.links.some((link) => selected.links.includes(link));
+      shapes.get(arrow)?.classList.toggle("selected", onPath);
     }
-    picker.selectedIndex = choices.indexOf(selected as Box);
+    for (const box of graph.boxes) shapes.get(box)?.classList.toggle("selected", box === selected.box || !!selected.clients?.includes(box));
+    picker.selectedIndex = choices.indexOf(selected);
     details.replaceChildren(element("h3", "", selected.name), ...describeLinks(selected.links));
   };
   for (const [shape, node] of shapes) {
     node.addEventListener("click", () => {
-      select(shape);
+      select(choices.find((choice) => choice.box === shape) ?? { name: shape.name, label: shape.name, links: shape.links });
       inspector.scrollIntoView({ block: "nearest" });
     });
   }

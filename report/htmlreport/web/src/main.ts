@@ -1,10 +1,12 @@
 // Adds charts, sorting and search to a page that is already complete without them.
 import { drawAccessMatrix } from "./access";
 import { drawChanges } from "./changes";
+import { addCopyButton } from "./copy";
 import type { Chart } from "./data";
 import { element } from "./dom";
 import { drawGraph } from "./graph";
 import { enhanceFindings, enhanceTable } from "./lists";
+import { expandForPrint } from "./print";
 import { addSaveButton } from "./save";
 import { drawSizeMatrix } from "./sizes";
 import { drawTimeline } from "./timeline";
@@ -39,8 +41,10 @@ function mountChart(data: Element): void {
   redraw();
 }
 
+document.querySelectorAll(".code").forEach(addCopyButton);
 document.querySelectorAll(".table").forEach(enhanceTable);
 document.querySelectorAll(".findings").forEach(enhanceFindings);
+expandForPrint();
 document.querySelectorAll("figure script").forEach(mountChart);
 document.querySelectorAll(".charts:has(.matrix)").forEach(addSaveButton);
 document

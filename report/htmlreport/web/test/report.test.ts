@@ -12,7 +12,7 @@ const demos = {
   lint: { args: ["lint", "--demo"], verdict: /^Found \d+ errors/, charts: 0 },
   simulate: {
     args: ["capacity", "simulate", "lose=2", "--demo", "--pods=4", "--connections=9000", "--runs=3"],
-    verdict: /^istiod revision default, lose=2: /,
+    verdict: /^WARNING: istiod revision default, lose=2: /,
     charts: 2,
   },
 };
@@ -73,7 +73,7 @@ test("the cards and the bars of the shares equal the JSON report", async (t) => 
     await bars.evaluateAll((list: HTMLMeterElement[]) => list.map((bar) => [bar.value, bar.max])),
     costs.largest.map((r: { total: number }) => [r.total, mesh.totals.bytes]),
   );
-  const card = (label: string) => page.locator(`.stats div:has(dt:text-is("${label}")) dd`).innerText();
+  const card = (label: string) => page.locator(`.stats div:has(dt:has-text("${label}")) dd`).innerText();
   assert.match(await card("Services in the average proxy"), new RegExp(`^${costs.meanServices} of ${mesh.services}\\s`));
   assert.match(await card("Unused services"), new RegExp(`^${usage.unusedServices}\\s`));
 });

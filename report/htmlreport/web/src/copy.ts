@@ -1,0 +1,23 @@
+import { element } from "./dom";
+
+/** Adds a button that copies a command or a manifest. */
+export function addCopyButton(code: Element): void {
+  const button = element("button", "", "Copy");
+  button.ariaLive = "polite";
+  button.addEventListener("click", async () => {
+    try {
+      await navigator.clipboard.writeText(code.textContent ?? "");
+      button.textContent = "Copied";
+    } catch {
+      // Browsers withhold the clipboard from pages that are served over HTTP or in a sandbox.
+      getSelection()?.selectAllChildren(code);
+      button.textContent = document.execCommand("copy") ? "Copied" : "Selected";
+    }
+    setTimeout(() => {
+      button.textContent = "Copy";
+    }, 2000);
+  });
+  const wrapper = element("div", "copyable");
+  code.replaceWith(wrapper);
+  wrapper.append(code, button);
+}
