@@ -62,6 +62,10 @@ func (o *scopeOptions) reportNamedHosts(g *global, in *input.Mesh, notFound erro
 	if err != nil {
 		return err
 	}
+	mayBeEnvoyName := len(hosts) == 0 && hostreport.MayBeEnvoyName(in.Snapshot, o.selection.asked)
+	if mayBeEnvoyName {
+		hosts = []string{o.selection.asked}
+	}
 	if len(hosts) == 0 || o.host != "" {
 		return notFound
 	}
@@ -74,21 +78,28 @@ func (o *scopeOptions) reportNamedHosts(g *global, in *input.Mesh, notFound erro
 	in.Snapshot = in.WithAssumedServers()
 	// -n has located the resource, whose receivers can be in any namespace.
 	selected := audit.Selection{Labels: o.selection.Labels}
+	if mayBeEnvoyName {
+		selected.Namespace = g.selectedNamespace()
+	}
 	question := o.hostQuestion(g, in, hosts, selected)
 	if hosts[0] == o.selection.asked {
 		question.notFound = notFound
 	}
-	hasProxyFlags := o.xdsType != "" || o.by != "proxy" || o.resources
-	hasProxyFormat := o.output == "html" || o.output == "name"
 	needsOneHost := o.output == "json" || o.output == "yaml"
 	isAmbiguous := needsOneHost && len(hosts) > 1
-	if hasProxyFlags || hasProxyFormat || isAmbiguous {
+	if !o.allowsHostReport() || isAmbiguous {
 		question.misuse = usageError("%s is not a proxy. Use --host with %s", o.selection.asked, strings.Join(hosts, " or "))
 	}
 	return question.answer(g, in)
 }
 
-// hostQuestion asks which proxies receive some hosts, and why.
+// allowsHostReport is false if a flag or the format applies only to proxies.
+func (f *scopeFlags) allowsHostReport() bool {
+	hasProxyFlags := f.xdsType != "" || f.by != "proxy" || f.resources || f.details
+	return !hasProxyFlags && !slices.Contains([]string{"html", "name", "envoy"}, f.output)
+}
+
+// hostQuestion asks which proxies receive some hosts, clusters or listeners, and why.
 type hostQuestion struct {
 	hosts    []string
 	selected audit.Selection
@@ -133,11 +144,20 @@ func (q hostQuestion) answer(g *global, in *input.Mesh) error {
 	dependencies := dependency.New(computed.Mesh(), q.seen)
 	var reports []*result.HostReport
 	reporter := hostreport.New(computed)
+	reporter.ListsResources = q.table.All
 	hasSelection := q.selected.Namespace != "" || q.selected.Labels != nil
 	if hasSelection && !isData {
 		reporter.Select(q.selected)
 	}
 	for _, name := range q.hosts {
+		resources, err := q.envoyNameReports(reporter, computed, name)
+		if err != nil {
+			return err
+		}
+		if len(resources) > 0 {
+			reports = append(reports, resources...)
+			continue
+		}
 		bare, _, _ := strings.Cut(name, ":")
 		host, found := reporter.Find(spellingsOf(computed.Mesh(), name, g.namespaceOfService(in.Snapshot, bare))...)
 		if !found {
@@ -150,12 +170,12 @@ func (q hostQuestion) answer(g *global, in *input.Mesh) error {
 			g.notef("note: only wildcards cover %s. Showing the most specific one.", name)
 		}
 		h := reporter.Report(host)
-		h.Context = g.context
 		h.Need = dependencies.HostNeed(h)
 		reports = append(reports, h)
 	}
 	if isData {
 		sayUnread(g, a)
+		reports[0].Context = g.context
 		result.RenameCluster("", computed.Mesh().LocalName(), reports[0])
 		err = write(g.streams.Out, reports[0])
 	} else {

@@ -33,8 +33,8 @@ func LintHTML(out io.Writer, l *result.Lint, input string) error {
 		inconclusive.Add(htmlreport.Text(u.Rule), htmlreport.Text(refText(u.Object)), htmlreport.Text(u.Text))
 	}
 	blocking, limitations := htmlreport.Limitations(l.Diagnostics, l.Gaps)
-	page.Add(blocking, rules.Section("To read about a rule, run: kubectl mesh-audit lint RULE"), findingsSection("Findings", l.Findings, l.Rules),
-		inconclusive.Section("These checks depend on resources outside the input."), limitations)
+	page.Add(blocking, rules.Section("To read about a rule, run: kubectl mesh-audit lint RULE"),
+		findingsSection("Findings", l.Findings, l.Rules), inconclusive.Section("These checks depend on resources outside the input."), limitations)
 	return page.Write(out)
 }
 

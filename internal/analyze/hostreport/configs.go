@@ -1,6 +1,7 @@
 package hostreport
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -50,4 +51,38 @@ func (r *Reporter) predictWholeMesh() *result.Audit {
 	}
 	whole, _ := audit.Run(r.mesh.Snapshot, Options()) // only the listing of objects can fail, and these options list none
 	return whole
+}
+
+// resourcesOf lists the listeners, virtual hosts and clusters that any proxy has for a host, in that order.
+func (r *Reporter) resourcesOf(configs map[string]*hostxds.Config) (list []result.HostResource) {
+	running := map[string]int{} // by group
+	for _, view := range r.mesh.Views {
+		for p, predicted := range r.listedProxies(view) {
+			proxies := running[predicted.Group]
+			if !p.Pod.Idle {
+				proxies++
+			}
+			running[predicted.Group] = proxies
+		}
+	}
+	counts := map[result.HostResource]int{}
+	for id, proxies := range running {
+		for _, xdsType := range []string{"lds", "cds"} {
+			for _, resource := range *configs[id].Resources.Of(xdsType) {
+				counts[result.HostResource{EnvoyName: result.EnvoyName{Type: xdsType, Name: resource.Name}}] += proxies
+			}
+		}
+		for _, v := range configs[id].VirtualHosts {
+			counts[result.HostResource{EnvoyName: result.EnvoyName{Type: "rds", Name: v.RouteConfiguration}, VirtualHost: v.Name}] += proxies
+		}
+	}
+	for resource, proxies := range counts {
+		resource.Proxies = proxies
+		list = append(list, resource)
+	}
+	slices.SortFunc(list, func(a, b result.HostResource) int {
+		byType := slices.Index(result.Types, a.Type) - slices.Index(result.Types, b.Type)
+		return cmp.Or(byType, cmp.Compare(a.Name, b.Name), cmp.Compare(a.VirtualHost, b.VirtualHost))
+	})
+	return list
 }

@@ -4,6 +4,7 @@ import (
 	"compress/gzip"
 	"encoding/json"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -192,6 +193,7 @@ func TestAnswersEqualIstiods(t *testing.T) {
 				}
 				checkReport(t, reporter.Report(host), &want, computed.Mesh())
 			}
+			checkEnvoyNames(t, reporter, &want)
 			if len(want.Proxies) > 0 {
 				checkExplainedClusters(t, computed.Mesh(), &want.Proxies[i%len(want.Proxies)], &want)
 			}
@@ -227,6 +229,40 @@ func checkReport(t *testing.T, report *result.HostReport, want *recording, m *me
 		} {
 			if !agrees {
 				t.Errorf("%s, %s/%s: wrong %s\nreport: %+v\nistiod: %+v", report.Host, p.Namespace, p.Name, fact, *row, s)
+			}
+		}
+	}
+}
+
+// checkEnvoyNames asks about a sample of the clusters and listeners that istiod sent to any proxy.
+func checkEnvoyNames(t *testing.T, reporter *hostreport.Reporter, want *recording) {
+	t.Helper()
+	const sampleSize = 20
+	receivers := map[string][]string{} // by type and name
+	for i := range want.Proxies {
+		p := &want.Proxies[i]
+		for xdsType, list := range map[string][]*result.Resource{"cds": p.Resources.CDS, "lds": p.Resources.LDS} {
+			for _, r := range list {
+				receivers[xdsType+" "+r.Name] = append(receivers[xdsType+" "+r.Name], p.Namespace+"/"+p.Name)
+			}
+		}
+	}
+	keys := slices.Sorted(maps.Keys(receivers))
+	for i := 0; i < len(keys); i += 1 + len(keys)/sampleSize {
+		_, name, _ := strings.Cut(keys[i], " ")
+		reports, err := reporter.ReportName(name)
+		if err != nil || len(reports) == 0 {
+			t.Fatalf("%s: %d reports, %v", name, len(reports), err)
+		}
+		for _, report := range reports {
+			for _, row := range report.Groups {
+				isWrong := func(p recordedProxy) bool {
+					proxy := p.Namespace + "/" + p.Name
+					return slices.Contains(row.Proxies, proxy) && row.Knows != slices.Contains(receivers[report.Resource.Type+" "+name], proxy)
+				}
+				if row.Because.Text == "" || slices.ContainsFunc(want.Proxies, isWrong) {
+					t.Errorf("%s: wrong row %+v", keys[i], row)
+				}
 			}
 		}
 	}

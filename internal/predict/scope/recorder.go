@@ -33,6 +33,8 @@ var reasonSeed = maphash.MakeSeed()
 type Exclusion struct {
 	Subject string // a service's host, a listener's name, a virtual host's domain
 	Reason  result.Reason
+	// Listener and Winner are set if the subject loses that listener to another host.
+	Listener, Winner string
 }
 
 // NewRecorder makes a Recorder that only interns, as a run over a whole mesh needs it.
@@ -99,10 +101,14 @@ func (r *Recorder) Included(reason result.Reason) result.ReasonID {
 // Excluded tells that a subject was turned away at a gate. Each exclusion is kept
 // once, in the order of the decisions.
 func (r *Recorder) Excluded(subject string, reason result.Reason) {
-	if !r.keeps(subject, reason.Rule) {
+	r.Record(Exclusion{Subject: subject, Reason: reason})
+}
+
+// Record is like Excluded, for a complete exclusion.
+func (r *Recorder) Record(e Exclusion) {
+	if !r.keeps(e.Subject, e.Reason.Rule) {
 		return
 	}
-	e := Exclusion{subject, reason}
 	if r.capture != nil {
 		*r.capture = append(*r.capture, e)
 	}

@@ -248,7 +248,7 @@ func (b *Builder) shareRouting(sh *shared, s *scope.Scope, p *mesh.Proxy) {
 		sh.listeners = b.outboundListeners(common.listeners, s, p)
 		if sh.listeners.isKept {
 			for _, exclusion := range sh.listeners.excluded {
-				b.run.Rec.Excluded(exclusion.Subject, exclusion.Reason)
+				b.run.Rec.Record(exclusion)
 			}
 		}
 		sh.use("lds", sh.listeners.list)

@@ -118,6 +118,6 @@ func (b *Builder) adopt(w *Builder) {
 		b.run.AddGap(gap)
 	}
 	for _, e := range w.run.Rec.Exclusions() {
-		b.run.Rec.Excluded(e.Subject, e.Reason)
+		b.run.Rec.Record(e)
 	}
 }

@@ -16,9 +16,14 @@ type Config struct {
 	Resources result.Resources
 	// Routes are the virtual hosts and filter chains.
 	Routes []*result.Part
+	// VirtualHosts name those of the routes that are in a route configuration.
+	VirtualHosts []VirtualHost
 	// MissingClusters are the sorted clusters of the host that a route leads to, but that the proxy lacks.
 	MissingClusters []string
 }
+
+// VirtualHost is a named part of a route configuration.
+type VirtualHost struct{ RouteConfiguration, Name string }
 
 // Total returns the size of all xDS types.
 func (c *Config) Total() (bytes int64) {
@@ -64,7 +69,7 @@ func (x *Reader) Of(g *result.Group) *Config {
 	for _, xdsType := range result.Types {
 		for _, r := range *x.inScope(scope).Of(xdsType) {
 			if !slices.Contains(*g.Without.Of(xdsType), r.Name) {
-				x.add(config, scope, xdsType, r, sizeIn(g, xdsType, r))
+				x.add(config, scope, xdsType, r, SizeIn(g, xdsType, r))
 			}
 		}
 	}
@@ -73,7 +78,8 @@ func (x *Reader) Of(g *result.Group) *Config {
 	return config
 }
 
-func sizeIn(g *result.Group, xdsType string, r *result.Resource) int64 {
+// SizeIn returns the size of a resource in the proxies of a group.
+func SizeIn(g *result.Group, xdsType string, r *result.Resource) int64 {
 	for _, resized := range *g.Resized.Of(xdsType) {
 		if resized.Name == r.Name {
 			return resized.Bytes
@@ -89,6 +95,9 @@ func (x *Reader) add(config *Config, scope *result.Scope, xdsType string, r *res
 		part := r.PartAt(position)
 		if entry := slices.Index(part.Names, x.host); entry >= 0 && entry < len(part.NameBytes) {
 			partBytes += int64(part.NameBytes[entry])
+		}
+		if xdsType == "rds" {
+			config.VirtualHosts = append(config.VirtualHosts, VirtualHost{r.Name, part.Name})
 		}
 		if xdsType == "lds" || xdsType == "rds" {
 			partBytes += part.Bytes

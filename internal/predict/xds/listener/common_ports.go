@@ -58,8 +58,12 @@ func (o *outboundBuilder) port(number int) *portState {
 }
 
 func (o *outboundBuilder) exclude(subject string, reason result.Reason) {
-	o.excluded = append(o.excluded, scope.Exclusion{Subject: subject, Reason: reason})
-	o.Rec.Excluded(subject, reason)
+	o.record(scope.Exclusion{Subject: subject, Reason: reason})
+}
+
+func (o *outboundBuilder) record(e scope.Exclusion) {
+	o.excluded = append(o.excluded, e)
+	o.Rec.Record(e)
 }
 
 func (o *outboundBuilder) findCommonPorts() {
@@ -112,7 +116,7 @@ func (o *outboundBuilder) addUnlessCommon(a *addition) {
 	state := o.port(a.port.Number)
 	if state.isReused {
 		for _, e := range o.common.excluded[servicePort{a.service.Index, a.port}] {
-			o.Rec.Excluded(e.Subject, e.Reason)
+			o.Rec.Record(e)
 		}
 		return
 	}

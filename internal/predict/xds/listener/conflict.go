@@ -8,6 +8,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
 )
 
 // conflict is what happens when a service port meets a listener that is there.
@@ -35,7 +36,7 @@ func (o *outboundBuilder) add(a addition) {
 	key := listenerKey{a.bind.primary(), a.port.Number}
 	current := o.entries[key]
 	if current != nil && current.locked {
-		o.exclude(a.service.Host,
+		o.lose(a, current, current.service,
 			result.Reason{Rule: "LDS-5", Text: "an earlier Sidecar egress listener already uses " + listenerName(key.bind, key.port)})
 		return
 	}
@@ -44,13 +45,13 @@ func (o *outboundBuilder) add(a addition) {
 		if a.port.Protocol.IsHTTP() {
 			o.serve(current, a)
 		} else {
-			o.exclude(a.service.Host, result.Reason{Rule: "LDS-9", Object: a.service.Ref,
+			o.lose(a, current, current.service, result.Reason{Rule: "LDS-9", Object: a.service.Ref,
 				Text: "another service already uses listener " + listenerName(key.bind, key.port)})
 		}
 		return
 	}
 	if current != nil && kind != noConflict && wellKnownConflict(a.port.Protocol, current.protocol) {
-		o.exclude(a.service.Host, result.Reason{Rule: "LDS-9", Object: a.service.Ref,
+		o.lose(a, current, current.service, result.Reason{Rule: "LDS-9", Object: a.service.Ref,
 			Text: "protocol " + string(a.port.Protocol) + " cannot share listener " + listenerName(key.bind, key.port) +
 				" with protocol " + string(current.protocol)})
 		return
@@ -69,6 +70,12 @@ func (o *outboundBuilder) add(a addition) {
 			current.protocol = mesh.Unsupported
 		}
 	}
+}
+
+// lose records that a listener serves another host instead of a service port.
+func (o *outboundBuilder) lose(a addition, current *listenerEntry, winner string, reason result.Reason) {
+	listener := listenerName(current.bind.primary(), current.port.Number)
+	o.record(scope.Exclusion{Subject: a.service.Host, Reason: reason, Listener: listener, Winner: winner})
 }
 
 // serve notes that a listener is there for a service.
@@ -249,8 +256,9 @@ func (o *outboundBuilder) merge(current *listenerEntry, incoming []*chain, a add
 			if first.endsLike(c) {
 				continue
 			}
-			o.exclude(a.service.Host, result.Reason{Rule: "LDS-9", Object: a.service.Ref,
-				Text: "the host " + cmp.Or(first.origin.Service, current.service) + " has the same filter chain match on listener " +
+			winner := cmp.Or(first.origin.Service, current.service)
+			o.lose(a, current, winner, result.Reason{Rule: "LDS-9", Object: a.service.Ref,
+				Text: "the host " + winner + " has the same filter chain match on listener " +
 					listenerName(current.bind.primary(), current.port.Number) + " and takes precedence"})
 			continue
 		}
