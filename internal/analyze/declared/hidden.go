@@ -56,7 +56,8 @@ func markHiddenIn(table []*route) {
 		}
 		// Manifests do not show which of two existing resources is older. With equal matches, one route is hidden in either order.
 		first := merged.Covering(r.Match)
-		if first != nil && (first.VirtualService.Created < vs.Created || byMatch[*first].requests == r.requests) {
+		isKnownOlder := first != nil && first.VirtualService.Created < vs.Created && vs.Created >= 0
+		if first != nil && (isKnownOlder || byMatch[*first].requests == r.requests) {
 			r.hiddenBy = byMatch[*first]
 		}
 		byMatch[r.Match] = r

@@ -101,7 +101,7 @@ func (p *Pass) takenAt(host string, list []*mesh.VirtualService, told map[lostRo
 // whyFirst says why the routes of its object come before those of another.
 func whyFirst(at *routespec.Match, other *mesh.VirtualService) string {
 	switch first := at.VirtualService; {
-	case first.Created == 0 && other.Created == 0:
+	case first.Created == 0 && other.Created == 0, other.Created < 0:
 		return "takes precedence unless it is created after this resource"
 	case first.Created < other.Created:
 		return "takes precedence because it is older"

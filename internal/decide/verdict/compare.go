@@ -23,9 +23,9 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
 )
 
-// compare keeps a temporary outage from deciding the verdict. Unless that matters, it returns the comparison of the meshes
+// compareWhenReady keeps a temporary outage from deciding the verdict. Unless that matters, it returns the comparison of the meshes
 // as they are, whose sizes equal istiod's.
-func (o Options) compare(ctx context.Context, base, head *input.Mesh) (*result.Diff, error) {
+func (o Options) compareWhenReady(ctx context.Context, base, head *input.Mesh) (*result.Diff, error) {
 	current, dependsOnReadiness, err := o.compareAsIs(ctx, base, head)
 	if err != nil || base.Snapshot == nil || head.Snapshot == nil {
 		return current, err

@@ -5,6 +5,7 @@ package gatewayapi
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 
@@ -188,8 +189,8 @@ const (
 )
 
 // oldest is the creation time of what istiod gives none: before all that people made,
-// also where files do not say when that was.
-const oldest = -1
+// also where files do not say when that was, and a comparison assumes a negative time.
+const oldest = math.MinInt32
 
 // meshGateway is the gateway name of sidecars.
 const meshGateway = "mesh"

@@ -21,7 +21,7 @@ import (
 type Meta struct {
 	Kind, Namespace, Name string
 	Labels, Annotations   map[string]string // nil if none; never changed
-	Created               int64             // creationTimestamp in seconds since 1970; 0: unknown, equally old
+	Created               int64             // creationTimestamp in seconds since 1970; 0: unknown, equally old; negative: assumed
 	Source                result.Source     `json:"-"`
 	MadeOf                *Origin           `json:"-"` // what istiod made it of, by which it is then called; nil: it was written
 	ResourceVersion       string            `json:"-"` // of a WasmPlugin, which istiod sends to proxies; empty: none, or another kind
