@@ -48,7 +48,13 @@ func NewlyNamed(base, head *Index) []Record {
 	for _, r := range base.addresses() {
 		known[addressOf(base, r, r.Host, r.Pod())] = true
 	}
+	// A snapshot of an earlier release lacks the port that another key of a file, or the option -p, supplies.
+	withoutPort := map[address]bool{}
 	base.visitNamed(func(r Record, a snapshot.Address) { // an address can lack a record until the change defines its host
+		mayLackPort := a.Port == 0 && a.Scheme == "" && (r.Kind == Args || r.Kind == ConfigMap && !a.Weak)
+		if mayLackPort && base.mesh.Snapshot.In(r.Source.Cluster).MentionsFiltered {
+			withoutPort[addressOf(base, r, a.Host, "")] = true
+		}
 		if !a.Weak {
 			r.Scheme = a.Scheme
 			r.Port = a.Port
@@ -57,7 +63,9 @@ func NewlyNamed(base, head *Index) []Record {
 	})
 	return slices.DeleteFunc(named, func(r Record) bool {
 		sameHost := known[addressOf(head, r, r.Host, r.Pod())] && !hostname.IsWildcard(r.Host)
-		return sameHost || known[addressOf(head, r, r.Name, "")] || base.MayOmit(r)
+		named := addressOf(head, r, r.Name, "")
+		mayBeStored := r.Scheme == "" && r.Kind != Env && withoutPort[address{application: named.application, host: r.Name}]
+		return sameHost || known[named] || mayBeStored || base.MayOmit(r)
 	})
 }
 

@@ -27,7 +27,7 @@ func (x *Hosts) undefinedHost(a snapshot.Address, r Record) (host string, certai
 	if a.Scheme == "" && a.Port == 0 && !a.HostSetting {
 		return "", false
 	}
-	inFile := r.Kind == ConfigMap && !addressKey.MatchString(a.Place) // files also contain links and schemas
+	inFile := isInFile(a, r) // files also contain links and schemas
 	certain = !inFile && !a.Weak && (a.Scheme != "" || a.HostSetting && a.Port != 0 && !slices.Contains(udpPorts, a.Port))
 	switch name, namespace, qualified := strings.Cut(a.Host, "."); {
 	case !qualified:

@@ -76,9 +76,11 @@ func (s *scanner) scan(place, setting, value string, siblings map[string]string)
 	s.addWords(place, value)
 	isFile := s.files && strings.Contains(value, "\n")
 	if isFile {
-		value = withoutDisabledBlocks(value)
+		value = strings.ReplaceAll(withoutDisabledBlocks(value), " = ", "=")
 	}
-	values := valuesIn(strings.ToLower(setting), withoutUserInfo(value))
+	value = withoutUserInfo(value)
+	values := valuesIn(strings.ToLower(setting), value)
+	lines := sync.OnceValue(func() []fileLine { return describeLines(value) })
 	ports := sync.OnceValue(func() map[scopedSetting]int { return pairedPorts(values) })
 	for v := range values {
 		a, ok := parseAddress(v.word)
@@ -88,8 +90,20 @@ func (s *scanner) scan(place, setting, value string, siblings map[string]string)
 			continue
 		}
 		r := roleOf(v.setting)
-		a.HostSetting = v.adjacent && hasSuffix(v.setting, hostSuffixes)
+		a.HostSetting = v.adjacent && (hasSuffix(v.setting, hostSuffixes) || a.Scheme != "" && strings.HasSuffix(v.setting, "uri"))
 		mayBePublic := a.Port == 0 && strings.Contains(a.Host, ".") && !strings.Contains(a.Host, ".svc")
+		if isFile && a.Scheme != "" && mayBePublic {
+			line := lines()[v.line]
+			a.HostSetting = a.HostSetting && !line.isInLinks || line.isUpstream
+		}
+		_, isHost := cutHostSuffix(v.setting)
+		if a.Port == 0 && a.Scheme == "" && v.adjacent && (isHost || v.setting == shortHostOption) {
+			a.Port = portOfHost(ports(), v)
+			if a.Port == 0 && isFile {
+				a.Port = lines()[v.line].port
+			}
+			looksLikeAddress = looksLikeAddress || a.Port != 0 && v.setting == shortHostOption
+		}
 		switch {
 		case r == listedValue, r == labelValue && v.adjacent && a.Scheme == "":
 		case r == optionalValue, r == linkValue && mayBePublic, mayBeUnused(setting, a, siblings):
@@ -98,9 +112,6 @@ func (s *scanner) scan(place, setting, value string, siblings map[string]string)
 			}
 		case looksLikeAddress, r == hostValue, r == linkValue && strings.HasSuffix(v.setting, "host"):
 			a.Place = place
-			if a.Port == 0 && a.Scheme == "" && v.adjacent && strings.HasSuffix(v.setting, "host") {
-				a.Port = ports()[scopedSetting{v.statement, v.setting}]
-			}
 			if a.Port == 0 {
 				a.Port = defaultPort(setting, a.Scheme, siblings)
 			}
@@ -112,10 +123,13 @@ func (s *scanner) scan(place, setting, value string, siblings map[string]string)
 // defaultPort returns the port of an address that has none, or 0. DB_PORT supplies that of DB_HOST, and might supply that of DB_URL.
 func defaultPort(setting, scheme string, siblings map[string]string) int {
 	prefix := setting[:strings.LastIndexByte(setting, '_')+1]
-	if name, isHost := strings.CutSuffix(setting, "HOST"); isHost { // as in PGHOST
-		prefix = name
+	suffix := "PORT"
+	for _, spelling := range [][2]string{{"HOST", "PORT"}, {"Host", "Port"}, {"host", "port"}} { // as in PGHOST, dbHost and db.host
+		if name, isHost := strings.CutSuffix(setting, spelling[0]); isHost {
+			prefix, suffix = name, spelling[1]
+		}
 	}
-	port, found := siblings[prefix+"PORT"]
+	port, found := siblings[prefix+suffix]
 	switch {
 	case !found, prefix == "": // PORT alone is the application's own
 		return parsePort(urlPorts[scheme])
@@ -130,6 +144,7 @@ type value struct {
 	setting, word string
 	adjacent      bool // it is in the first value, or comma-separated list, after the setting
 	statement     int  // numbers the lines, shell commands and JSON objects of the text
+	line          int  // from 0
 }
 
 // valuesIn splits a command line or a configuration file. It skips comments.
@@ -140,7 +155,7 @@ func valuesIn(firstSetting, text string) iter.Seq[value] {
 	return func(yield func(value) bool) {
 		setting := firstSetting
 		adjacent := true
-		statement := 0
+		statement, number := 0, 0
 		for line := range strings.Lines(strings.ReplaceAll(text, `":`, `: `)) {
 			for field := range strings.FieldsSeq(line) {
 				if field[0] == '#' || field == "//" {
@@ -152,7 +167,7 @@ func valuesIn(firstSetting, text string) iter.Seq[value] {
 						setting, word, adjacent = name, rest, true
 					}
 					hasValue = word != ""
-					if hasValue && !yield(value{setting, word, adjacent, statement}) {
+					if hasValue && !yield(value{setting, word, adjacent, statement, number}) {
 						return
 					}
 				}
@@ -162,6 +177,7 @@ func valuesIn(firstSetting, text string) iter.Seq[value] {
 				}
 			}
 			adjacent = false
+			number++
 			if !strings.HasSuffix(line, "\\\n") {
 				statement++
 			}

@@ -1,0 +1,47 @@
+package dependency
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+)
+
+// browserFiles are the extensions of files that a server only delivers.
+var browserFiles = []string{".html", ".htm", ".js", ".mjs", ".css", ".md", ".txt"}
+
+// NewFileURLs returns the external URLs that the settings in a mounted file have only in the head, and whose hosts no service defines.
+// Named omits them, because a file also has URLs to which the application never connects.
+func NewFileURLs(base, head *Index) (added []Record) {
+	if len(head.mesh.Views) == 0 {
+		return nil
+	}
+	head.visitNamed(func(r Record, a snapshot.Address) {
+		isURLSetting := !a.Weak && a.HostSetting && a.Scheme != ""
+		if !isURLSetting || r.Weak || !isInFile(a, r) || slices.Contains(browserFiles, path.Ext(a.Place)) {
+			return
+		}
+		isExternal := strings.Contains(a.Host, ".") && head.Hosts(head.names.ViewsFor(r.Client.Namespace)[0]).ServiceName(a.Host) == ""
+		if isExternal && len(head.names.Resolve(a.Host, r.Client.Namespace)) == 0 {
+			r.Host, r.Name, r.Undefined = a.Host, a.Host, true
+			r.Scheme, r.Port, r.urlScheme = a.Scheme, a.Port, a.URLScheme
+			added = append(added, r)
+		}
+	})
+	if len(added) == 0 {
+		return nil
+	}
+	known := map[[2]string]bool{} // by namespace, so that a renamed workload adds nothing
+	base.visitNamed(func(r Record, a snapshot.Address) {
+		if !a.Weak {
+			known[[2]string{r.Client.Namespace, a.Host}] = true
+		}
+	})
+	return slices.DeleteFunc(added, func(r Record) bool { return known[[2]string{r.Client.Namespace, r.Host}] || base.MayOmit(r) })
+}
+
+// isInFile reports whether an address is in a ConfigMap's file, as opposed to a key whose value is one address.
+func isInFile(a snapshot.Address, r Record) bool {
+	return r.Kind == ConfigMap && !addressKey.MatchString(a.Place)
+}
