@@ -38,14 +38,15 @@ FILE is a YAML file, or a directory of YAML files, in this format:
 
 "from" and "call" accept the same values as FROM and TARGET in the explain command. A test can also
 set method, headers, sni, client and clientCert. "from" can also be "*" or NAMESPACE/*, and "except"
-lists the clients to skip.
+lists the clients to skip. If such a test expects a denial, no gateway may expose the service either.
 
 "expect" has exactly one of these keys:
   answeredBy: cart  The request reaches this HOST, HOST:PORT or HOST/SUBSET. Use a list for a traffic
                     split, or "any". Short names are resolved in the namespace of the "from" pod.
   status: 404 NR    A proxy returns this status. The response flag is optional. For gRPC, use the
                     status name, such as PERMISSION_DENIED.
-  refused: true     A proxy returns status 400 or higher, or closes the connection.
+  refused: true     The request is denied, as by a policy or mutual TLS, or has no route. A broken
+                    route, such as 503 NC, does not count.
   unreached: true   Nothing accepts the connection.
   passedOn: true    The request leaves the mesh as passthrough traffic.
 
@@ -144,7 +145,7 @@ func (f *testFlags) run(ctx context.Context, g *global, files []string) error {
 	bar := g.newProgress()
 	for i := range list {
 		bar.printf("running tests: %d of %d", i, len(list))
-		test, err := followTest(g, m, followed, &list[i])
+		test, err := followTest(ctx, g, m, followed, &list[i])
 		if err != nil {
 			bar.done()
 			return err
@@ -217,7 +218,7 @@ func readCalls(paths []string) (out []expect.Call, err error) {
 }
 
 // followTest follows one call. An error is one of its file, or of the model.
-func followTest(g *global, m *audit.Mesh, followed *explain.Calls, c *expect.Call) (test result.CallTest, err error) {
+func followTest(ctx context.Context, g *global, m *audit.Mesh, followed *explain.Calls, c *expect.Call) (test result.CallTest, err error) {
 	callers, err := testClients(g, m, c)
 	if _, invalid := errors.AsType[invalidNameError](err); invalid {
 		return test, usageError("%s: from: %w", c.Source.String(), err)
@@ -239,19 +240,46 @@ func followTest(g *global, m *audit.Mesh, followed *explain.Calls, c *expect.Cal
 	test = expect.NoCaller(c, "only gateways match "+c.From+", and none of them routes this request")
 	first := true
 	for _, p := range callers {
-		answer, err := followed.Explain(p.Namespace, p.QualifiedName(), asked.question)
+		results, err := resultsFrom(ctx, followed, c, &p, asked.question)
 		if err != nil {
 			return test, unreadError(err)
 		}
-		one := expect.Judge(c, answer.Explanation)
-		if !expect.Applies(c, answer.Explanation) || !first && !one.WorseThan(&test) {
-			continue
-		}
-		if test, first = one, false; len(callers) > 1 && !one.Passed {
-			test.Have += ", from " + workloadOf(&p)
+		for _, one := range results {
+			if !first && !one.WorseThan(&test) {
+				continue
+			}
+			if test, first = one, false; len(callers) > 1 && !one.Passed {
+				test.Have += ", from " + workloadOf(&p)
+			}
 		}
 	}
 	return test, nil
+}
+
+// resultsFrom checks a test for one client. It returns nothing for a gateway that does not lead to the tested service.
+func resultsFrom(ctx context.Context, followed *explain.Calls, c *expect.Call, p *result.Proxy,
+	q explain.Question,
+) ([]result.CallTest, error) {
+	answer, err := followed.Explain(p.Namespace, p.QualifiedName(), q)
+	if err != nil {
+		return nil, err
+	}
+	var results []result.CallTest
+	if expect.Applies(c, answer.Explanation) {
+		results = append(results, expect.Judge(c, answer.Explanation))
+	}
+	if !c.ChecksExposure(p) {
+		return results, nil
+	}
+	// A test with exceptions is about who gets through. One without can be about a request that lacks credentials.
+	exposed, err := followed.ViaGateway(ctx, p.Namespace, p.QualifiedName(), q, len(c.Except) > 0)
+	for _, public := range exposed {
+		one := expect.Judge(c, public.Explanation)
+		url := explain.Target{Scheme: public.Call.Protocol, Host: public.Call.Host, Port: public.Call.Port, Path: public.Call.Path}
+		one.Have += ", for " + url.String()
+		results = append(results, one)
+	}
+	return results, err
 }
 
 // firstOfEach keeps one replica of each workload: it stands for all.

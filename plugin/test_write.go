@@ -108,11 +108,13 @@ type written struct {
 
 // chosen are the calls that are written; left counts the others.
 func (f *testFlags) chosen(list []written) (kept []expect.Call, left string) {
-	var unjudged, mixed, failing int
+	var unjudged, mixed, failing, broken int
 	for _, c := range list {
 		switch {
 		case !c.judged:
 			unjudged++
+		case !c.alike && c.Expect.Refused:
+			broken++
 		case !c.alike:
 			mixed++
 		case f.refuse || c.works:
@@ -127,6 +129,7 @@ func (f *testFlags) chosen(list []written) (kept []expect.Call, left string) {
 		text string
 	}{
 		{failing, "currently failing (use --write-failing to include them)"},
+		{broken, "failing without a status or a denial"},
 		{mixed, "with mixed outcomes, for example from fault injection"}, {unjudged, "whose outcome mesh-audit cannot predict"},
 	} {
 		if p.n > 0 {

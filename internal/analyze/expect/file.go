@@ -49,7 +49,7 @@ type Ending struct {
 	Status string `yaml:"status,omitempty"`
 	// PassedOn: the call leaves the mesh to the address that was called.
 	PassedOn bool `yaml:"passedOn,omitempty"`
-	// Refused: any status of a proxy's own from 400 on, or a connection that is closed.
+	// Refused: the configuration denies the request; see isDenial.
 	Refused bool `yaml:"refused,omitempty"`
 	// Unreached: nothing takes the connection.
 	Unreached bool `yaml:"unreached,omitempty"`

@@ -15,11 +15,11 @@ import (
 func Judge(c *Call, e *result.Explanation) result.CallTest {
 	ends := append([]result.Other{{Outcome: e.Outcome, Why: e.Why}}, e.Others...)
 	for i := range ends {
-		if o := &ends[i].Outcome; o.Works && c.Expect.byProxy() && len(o.Perhaps) > 0 && !c.Expect.holds(o, e.From) {
+		if o := &ends[i].Outcome; o.Works && c.Expect.byProxy() && len(o.Perhaps) > 0 && !c.Expect.holds(&ends[i], e.From) {
 			o.Judged, o.Text = false, "depends on filter "+strings.Join(o.Perhaps, " and ")+", whose decision is known only at run time"
 		}
 	}
-	told := slices.IndexFunc(ends, func(o result.Other) bool { return o.Judged && !c.Expect.holds(&o.Outcome, e.From) })
+	told := slices.IndexFunc(ends, func(o result.Other) bool { return o.Judged && !c.Expect.holds(&o, e.From) })
 	wrong := told >= 0
 	if !wrong {
 		told = max(0, slices.IndexFunc(ends, func(o result.Other) bool { return !o.Judged }))
@@ -32,6 +32,9 @@ func Judge(c *Call, e *result.Explanation) result.CallTest {
 		Name: c.Name, Source: c.Source, Want: c.Expect.String(), Have: haveText(&end.Outcome), Because: end.Why,
 		Passed: !wrong && end.Judged, Judged: end.Judged, Perhaps: end.Perhaps,
 		Unknown: !wrong && e.Unknown && c.Expect.Fails(),
+	}
+	if have := EndingOf(&end.Outcome); wrong && c.Expect.Refused && have.byProxy() && !end.Works {
+		test.Want = "refused by a denial, not by a failure"
 	}
 	m := mismatches{gaps: e.Gaps}
 	for i := range ends {
@@ -130,8 +133,8 @@ func haveText(o *result.Outcome) string {
 
 // holds tells whether a part of the calls ends as all have to. Where another part cannot be
 // judged, or ends otherwise, that is told by itself.
-func (e *Ending) holds(o *result.Outcome, from result.Caller) bool {
-	have := EndingOf(o)
+func (e *Ending) holds(o *result.Other, from result.Caller) bool {
+	have := EndingOf(&o.Outcome)
 	switch {
 	case slices.Equal(e.AnsweredBy, Names{"any"}):
 		return o.Works && o.Fate == "answered"
@@ -144,7 +147,7 @@ func (e *Ending) holds(o *result.Outcome, from result.Caller) bool {
 	case e.PassedOn:
 		return have.PassedOn
 	case e.Refused:
-		return !o.Works && !have.Unreached && len(have.AnsweredBy) == 0
+		return isDenial(o)
 	}
 	return have.Unreached
 }

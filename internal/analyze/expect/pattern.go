@@ -23,3 +23,8 @@ func Applies(c *Call, e *result.Explanation) bool {
 	}
 	return slices.ContainsFunc(e.Outcome.AnsweredBy, func(a result.Answer) bool { return strings.HasPrefix(a.Service+".", e.Call.Host+".") })
 }
+
+// ChecksExposure reports whether a test also concerns the public hosts under which a gateway serves the tested service.
+func (c *Call) ChecksExposure(client *result.Proxy) bool {
+	return IsPattern(c.From) && client.Kind == result.Router && c.Expect.Fails()
+}

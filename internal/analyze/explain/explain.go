@@ -105,11 +105,14 @@ type Calls struct {
 	ways    *follow.Follower
 	secrets *missingSecrets // set on first use
 
-	dependencies *dependency.Index // set on first use
+	dependencies *dependency.Index            // set on first use
+	routed       map[string]requestsByBackend // by gateway
 }
 
 // NewCalls makes a Calls.
-func NewCalls(m *mesh.Mesh) *Calls { return &Calls{mesh: m, ways: follow.New(m)} }
+func NewCalls(m *mesh.Mesh) *Calls {
+	return &Calls{mesh: m, ways: follow.New(m), routed: map[string]requestsByBackend{}}
+}
 
 func (c *Calls) dependencyIndex() *dependency.Index {
 	if c.dependencies == nil {
