@@ -25,8 +25,9 @@ func (r *Result) Templates() (out []result.Diagnostic) {
 		if p.document == "" && p.Object.IsZero() { // the templates directory of a chart
 			message = effect.Problem("the chart's templates were not rendered").Next("Supply the values or dependencies that the chart needs.")
 		}
+		document := source.Significant(p.document)
 		out = append(out, result.Diagnostic{
-			Source: p.Source, Object: p.Object, Document: source.Significant(p.document), Template: true,
+			Source: p.Source, Object: p.Object, Document: document, Template: true, Undeployed: r.Rendering.UndeployedTemplates[document],
 			Text: message.String(), Problem: message.Problem, NextStep: message.NextStep,
 		})
 	}

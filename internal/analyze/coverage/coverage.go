@@ -35,6 +35,7 @@ var rules = []func(*Comparison){
 	(*Comparison).checkNodeLocalServices,
 	(*Comparison).checkZtunnelNodes,
 	(*Comparison).checkDNSProxy,
+	(*Comparison).checkOverriddenVariables,
 	(*Comparison).checkUnknownPrimary,
 	(*Comparison).checkAmbientClusters,
 	(*Comparison).checkMembership,

@@ -36,10 +36,14 @@ func Limits(diagnostics, templates []result.Diagnostic, other ...[]result.Gap) [
 	return slices.DeleteFunc(gaps, func(g result.Gap) bool { return !g.Blocking() && !effect.IsFailedDownload(g) })
 }
 
-// NoteTemplates lists unrendered templates in a lint report, without blocking it.
+// NoteTemplates lists unrendered templates in a lint report. A route or policy that might be deployed makes it incomplete.
 func NoteTemplates(l *result.Lint, templates []result.Diagnostic) {
 	for i := range templates {
-		l.Gaps = append(l.Gaps, gapFor(&templates[i], result.Unmodelled))
+		gap := gapFor(&templates[i], result.Unmodelled)
+		if trafficAPI.MatchString(templates[i].Document) && !templates[i].Undeployed {
+			gap.Blocks = result.BlocksAll
+		}
+		l.Gaps = append(l.Gaps, gap)
 	}
 }
 

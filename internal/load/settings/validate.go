@@ -12,6 +12,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/internal/load/input"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 )
 
@@ -71,8 +72,8 @@ func Validate(o *input.Options) error {
 		return Invalidf("--jwks-bytes %d: must be from 1 to %d", o.Istiod.KeySetBytes, maxKeySetBytes)
 	}
 	for _, kv := range o.Istiod.Env {
-		if name, _, ok := strings.Cut(kv, "="); !ok || name == "" {
-			return Invalidf("--set-env %q: must be KEY=VALUE", kv)
+		if err := mesh.CheckVariable(kv); err != nil {
+			return Invalidf("--set-env %q: %w", kv, err)
 		}
 	}
 	return nil
