@@ -84,8 +84,12 @@ func newReplay(t *testing.T, seed uint64) *replay {
 		{"tools/probe", scraped, replayedDays, never, always, never},
 	}
 	ownNamespace := "egress: [{hosts: [./*]}]"
-	r.sidecars = savedAs(t, "sidecars.yaml",
-		[]byte(meshtest.Object("Sidecar", "shop/default", ownNamespace)+meshtest.Object("Sidecar", "tools/default", ownNamespace)))
+	// The entries are those that suggest writes for the failures that precede a Sidecar.
+	sidecar := func(namespace, client string) string {
+		annotation := "annotations: {mesh-audit/ignore: 'MA3008 " + namespace + "/" + client + " to unknown: blocked on purpose'}, "
+		return strings.Replace(meshtest.Object("Sidecar", namespace+"/default", ownNamespace), "metadata: {", "metadata: {"+annotation, 1)
+	}
+	r.sidecars = savedAs(t, "sidecars.yaml", []byte(sidecar("shop", "beacon")+sidecar("tools", "probe")))
 	return r
 }
 

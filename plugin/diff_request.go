@@ -31,10 +31,8 @@ func (f *diffFlags) request(ctx context.Context, g *global) (settings.Request, e
 		r.Sides.Places = input.NewPlaces(ctx)
 	}
 	r.Sides.Traffic, err = f.traffic.readFlags(g)
-	if err != nil {
-		return r, err
-	}
-	return r, nil
+	f.traffic.expire(r.Sides.Traffic)
+	return r, err
 }
 
 // planOptions returns the flags that are the same for every environment, and connects the checks to the terminal and the cluster.

@@ -115,7 +115,7 @@ func TestScripts(t *testing.T) {
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"status": status, "link": link, "serve": serve, "metrics": metricsCommand, "cluster": clusterCommand(t),
-			"saved-calls": savedCallsCommand, "serve-calls": serveCallsCommand(t),
+			"saved-calls": savedCallsCommand, "serve-calls": serveCallsCommand(t), "redate": redateCommand,
 		},
 	})
 }

@@ -37,6 +37,7 @@ func (f *suggestFlags) readTraffic(g *global) (*traffic.Seen, error) {
 	}
 	if err == nil {
 		seen, err = g.withSavedTraffic(seen)
+		f.traffic.expire(seen)
 	}
 	if err != nil || seen != nil || f.input.Demo == "" || f.DeclaredOnly {
 		return seen, err

@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/lib/gctuning"
 	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 	"github.com/mesh-audit/mesh-audit/internal/load/demo"
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/load/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/load/traffic/prometheus"
 	"github.com/mesh-audit/mesh-audit/internal/load/traffic/savedtraffic"
@@ -77,10 +78,12 @@ func (f *trafficFlags) read(g *global) (*traffic.Seen, error) {
 	if err != nil {
 		return nil, err
 	}
+	seen, err = g.withSavedTraffic(seen)
+	f.expire(seen)
 	if f.ageWarning != "" {
 		g.notef("warning: %s", f.ageWarning)
 	}
-	return g.withSavedTraffic(seen)
+	return seen, err
 }
 
 func (g *global) withSavedTraffic(seen *traffic.Seen) (*traffic.Seen, error) {
@@ -126,4 +129,16 @@ func (f *trafficFlags) readFlags(g *global) (*traffic.Seen, error) {
 		}
 	}
 	return seen, err
+}
+
+// expire must follow the reading of all traffic data, because newer files extend older ones.
+// A flag names data for this run, as a pull request does that refreshes the file of the traffic setting, so both have the same lifetime.
+func (f *trafficFlags) expire(seen *traffic.Seen) {
+	if seen == nil || slices.Contains(f.files, demoTraffic) {
+		return
+	}
+	if seen.ExpireBefore(time.Now().Add(-settings.ReviewLifetime)) && seen.Expired() {
+		f.ageWarning = "The traffic data ended more than 14 days ago, so it cannot show that a host is unused. " +
+			"Export it again, or use --prometheus."
+	}
 }

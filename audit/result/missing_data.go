@@ -23,6 +23,8 @@ const (
 	ShortLivedClient   MissingReason = "shortLivedClient"   // the client's pods can end between two scrapes
 	UnnamedDestination MissingReason = "unnamedDestination" // the client has traffic without a host, which might be this request
 	RequestNotCaptured MissingReason = "notCaptured"        // the request does not pass through a proxy of the client
-	DataExpired        MissingReason = "expired"            // the file of the traffic setting is too old
+	DataExpired        MissingReason = "expired"            // the data is too old
+	PeriodTooShort     MissingReason = "shortPeriod"        // the data has less than a week for the client
+	JobNotRun          MissingReason = "jobNotRun"          // the client is a CronJob that has not run in the period of the data
 	ProxylessClient    MissingReason = "proxyless"          // the client uses proxyless gRPC, so no Envoy reports its requests
 )

@@ -173,17 +173,3 @@ func withPort(host string, port int) string {
 	}
 	return net.JoinHostPort(host, strconv.Itoa(port))
 }
-
-// inheritAcknowledgments copies the entries of a new Sidecar's clients from the Sidecar that applies to them today.
-func (d *draft) inheritAcknowledgments() {
-	applied := d.target.applied
-	if applied == nil || applied.Key() == d.sidecar.Key() {
-		return
-	}
-	entries := slices.DeleteFunc(ignore.Parse(applied.Annotations[result.IgnoreAnnotation]), func(e ignore.Entry) bool {
-		return !slices.ContainsFunc(d.clients, func(c *client) bool { return slices.Contains(c.names(), e.Client) })
-	})
-	if len(entries) > 0 {
-		d.sidecar.Annotations = map[string]string{result.IgnoreAnnotation: ignore.Append("", entries...)}
-	}
-}

@@ -17,6 +17,9 @@ func TestUnknownDependencies(t *testing.T) {
 		return strings.Replace(manifest, "metadata: {namespace: ops", "metadata: {labels: {istio.io/rev: canary}, namespace: ops", 1)
 	}
 	canaryPod := strings.Replace(deployment("shop/new", 1, ""), "{labels: {app: new}}", "{labels: {app: new, istio.io/rev: canary}}", 1)
+	logLine := func(date string) string {
+		return `[pod/web-0/istio-proxy] {"start_time":"` + date + `T00:00:00Z","upstream_cluster":"outbound|8080||a.api@"}` + "\n"
+	}
 	const narrowed = "default: ./* api/a.api@"
 	for name, c := range map[string]struct {
 		mesh, traffic, want, skipped string
@@ -39,7 +42,7 @@ func TestUnknownDependencies(t *testing.T) {
 		"enabled again":      {mesh: noRequests + metrics("shop/t", "match: {metric: REQUEST_COUNT}, disabled: false"), want: narrowed},
 		"server metrics off": {mesh: metrics("shop/t", "match: {mode: SERVER}, disabled: true"), want: narrowed},
 		"access logs": {
-			mesh: noRequests, traffic: `[pod/web-0/istio-proxy] {"upstream_cluster":"outbound|8080||a.api@"}`, want: narrowed,
+			mesh: noRequests, traffic: logLine("2026-03-01") + logLine("2026-03-09"), want: narrowed,
 		},
 		"route of another revision": {mesh: canaryPod + canary(route("ops/b", "b.ops@", "a.api@")), skipped: "revision canary"},
 		"only a revision label":     {mesh: canaryPod, want: narrowed},

@@ -11,47 +11,33 @@ func TestOldFailures(t *testing.T) {
 		days  string
 		isOld bool
 	}{
-		"one day of data":               {"x", true},
-		"as old as the data":            {"xxxxxxx xxx", true},
-		"with a gap in the data":        {"xxx???? ?????xx", true},
+		"one day of data":               {"x", false},
+		"as old as the data":            {"xxxxxxx xxx", false},
+		"weekly, as old as the data":    {"...x... ...x... ...x", false},
 		"began on the second day":       {".xxxxxx xxxxxxx xxxxxxx", false},
-		"began in a gap of the data":    {"..????? ?xxxxxx", false},
-		"began again":                   {"xxxxxxx xxxx... xx", false},
-		"began again, long ago":         {"xxx..xx xxxxxxx xxxxxxx", false},
-		"a third outage":                {"xxxxxxx x..xx.. .xx...x", false},
-		"only the oldest counter":       {"x...... x", false},
-		"weekly":                        {"...x... ...x... ...x", true},
-		"weekly, with the oldest day":   {"x..x... ...x", true},
-		"weekly, since the second week": {"....... ...x... ...x... ...x", false},
-		"weekly, with a repaired blip":  {"...x... .x.x... ...x", true},
-		"weekly, and a later outage":    {"...x... ...x... ..xx", false},
-		"weekly, and a later task":      {"...x... ...x.x. ...x.x", false},
-		"weekly, after a good run":      {"...x... ....... ...x", false},
-		"daily, from a late weekday":    {".....xx xxxxxxx .....xx", false},
-		"weekdays":                      {"xxx..xx xxx..xx xx", true},
-		"weekdays, and a later outage":  {"xxx..xx xxx..xx xxxx", false},
-		"twice a week, and an outage":   {".x..x.. .x..x.. .xx", false},
-		"every other day":               {".x.x.x. x.x.x.x .x.x", true},
-		"irregular":                     {"xx.x..x xx.x.xx ..x...x x", true},
-		"irregular, then an outage":     {".x.x.x. x.x.x.x .x.xxx", false},
-		"irregular, after a long pause": {"xx.x..x xx.x.xx .....x", false},
-		"irregular, since a week":       {"....... x.x.x.x .x.x", false},
 		"older than the Sidecar":        {"....xx|x xxxxxxx", true},
+		"newer Sidecar than the data":   {"....xxx|", true},
+		"with a gap in the data":        {"xxx|???? ?????xx", true},
+		"began in a gap of the data":    {"..|????? ?xxxxxx", false},
 		"as old as the Sidecar":         {"......|x xxxxxxx", false},
 		"before and after the Sidecar":  {"...xxxx .|....x", false},
-		"one quiet day":                 {"xxxxxxx xx.xxxx xxxxxxx", true},
-		"two separate quiet days":       {"xxxx.xx xx.xxxx xxxxx.x", true},
-		"quiet days around a gap":       {"xxxxxxx xx.???? ???.xxx", true},
+		"began again":                   {"xxx|xxxx xxxx... xx", false},
 		"a quiet day after the Sidecar": {"....xx|x xxx.xxx", true},
-		"a quiet day in an outage":      {"...xxxx xxx.xxx", false},
+		"quiet days around a gap":       {"xxxxxxx| xx.???? ???.xxx", true},
 		"a blip before the Sidecar":     {"....x.|x xxxxxxx", false},
-		"six weekdays, then an outage":  {"xxxxxx. xxxxxx. xxxxxxx", false},
-		"alternating, then an outage":   {"xx.x.x. x.x.x.x .xxxxxx", false},
 		"weekly before the Sidecar":     {"....... ...x..|. ...x... ...x", true},
+		"weekly, and a later outage":    {"...x... |...x... ..xx", false},
+		"weekly, and a later task":      {"...x... |...x.x. ...x.x", false},
+		"weekly, after a good run":      {"...x... |....... ...x", false},
+		"irregular":                     {"xx.x..x xx.x.xx |..x...x x", true},
+		"irregular, then an outage":     {".x.x.x. x.x.x.x |.x.xxx", false},
+		"irregular, after a long pause": {"xx.x..x xx.x.xx |.....x", false},
+		"weekdays":                      {"xxx..xx |xxx..xx xx", true},
+		"weekdays, and a later outage":  {"xxx..xx |xxx..xx xxxx", false},
 	} {
 		days := strings.ReplaceAll(c.days, " ", "")
 		h := failureHistory(strings.ReplaceAll(days, "|", ""))
-		if got := h.endsWithOldFailure(strings.Index(days, "|")); got != c.isOld {
+		if got := h.continuesFrom(strings.Index(days, "|")); got != c.isOld {
 			t.Errorf("%s: got %t for %s", name, got, c.days)
 		}
 	}
@@ -62,6 +48,17 @@ func TestOnset(t *testing.T) {
 	for _, days := range []string{"..Xxx", "..Xx.xx", "xxxx...Xxx", "..xx.......Xx", "........X......x......x", "..???Xx"} {
 		if got, want := failureHistory(strings.ToLower(days)).onset(0), strings.Index(days, "X"); got != want {
 			t.Errorf("%s: got day %d, want %d", days, got, want)
+		}
+	}
+}
+
+func TestFailuresAsOldAsTheData(t *testing.T) {
+	for days, want := range map[string]bool{
+		"x": true, "??xx?x": true, "...x......x": true, "xxx..xxxxx..xx": true, ".xx": false, "...x": false, "x......x": false,
+		"x..x......x": true, "x......x......x": true, "xxxxxxxxxxx...xx": false,
+	} {
+		if got := failureHistory(days).isAsOldAsData(); got != want {
+			t.Errorf("%s: got %t", days, got)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package suggest
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/traffic"
@@ -14,11 +15,13 @@ type failure struct {
 	idle time.Duration // since its last day
 	// continues is true if the data does not show that it has stopped.
 	continues bool
-	// beganInData is false if it continues a failure that is as old as the data.
+	// recurs is true if it comes back at least weekly, and is not overdue.
+	recurs bool
+	// beganInData is false if it might have begun before the data.
 	beganInData bool
-	// isNew is also false if it continues a failure that is older than the client's first Sidecar.
-	isNew bool
-	// since is the date on which a new failure began, which can precede this series of days.
+	// followsSidecar is true unless the data shows it before the client's first Sidecar.
+	followsSidecar bool
+	// since is the date on which it began, which can precede this series of days. It is empty unless beganInData is true.
 	since string
 }
 
@@ -43,12 +46,6 @@ func (s *signFinder) daysOf(t *target, c *client) clientDays {
 	if days.alwaysRuns {
 		days.observed = own.Union(namespace.Before(own.Start()))
 	}
-	// A namespace has no earlier metrics if it is new, or if Prometheus only began to scrape it.
-	start := days.observed.Start()
-	ns := c.samples[0].View.Namespaces[c.namespace]
-	if ns != nil && start.Sub(time.Unix(ns.Created, 0)).Abs() <= timeline.Day {
-		days.observed = days.observed.Union(timeline.Between(start.Add(-timeline.Week), start))
-	}
 	for _, failed := range s.formerFailures[c.namespace] {
 		if failed.End().Sub(own.Start()) <= timeline.Week { // the two can run side by side during a migration
 			days.inherited = days.inherited.Union(failed.Before(own.Start()))
@@ -59,6 +56,9 @@ func (s *signFinder) daysOf(t *target, c *client) clientDays {
 
 // firstSidecar includes the Sidecars that applied to a client before a more specific one did.
 func (t *target) firstSidecar(c *client) int64 {
+	if t.applied == nil {
+		return 0
+	}
 	view := c.samples[0].View
 	first := t.applied.Created
 	for _, s := range view.Sidecars {
@@ -84,14 +84,18 @@ func (d clientDays) latestFailure(h traffic.History) failure {
 	idleDays := len(all) - len(untilFailure)
 	daysSinceSidecar := (h.End.Unix() - d.firstSidecar + secondsPerDay - 1) / secondsPerDay
 	daysBeforeSidecar := len(all) - int(daysSinceSidecar)
-	return failure{
-		age:         time.Duration(len(all)-untilFailure.runStart()) * timeline.Day,
-		idle:        time.Duration(idleDays) * timeline.Day,
-		continues:   idleDays == 0 || d.alwaysRuns && all[len(untilFailure):].lengthsOf(clearDay) == nil,
-		beganInData: !untilFailure.endsWithOldFailure(0),
-		isNew:       !untilFailure.endsWithOldFailure(daysBeforeSidecar),
-		since:       dateBefore(h.End, time.Duration(len(all)-untilFailure.onset(daysBeforeSidecar))*timeline.Day),
+	f := failure{
+		age:            time.Duration(len(all)-untilFailure.runStart()) * timeline.Day,
+		idle:           time.Duration(idleDays) * timeline.Day,
+		continues:      idleDays == 0 || d.alwaysRuns && !strings.ContainsRune(string(all[len(untilFailure):]), clearDay),
+		recurs:         idleDays < daysPerWeek && untilFailure.previousRun() != "",
+		beganInData:    !untilFailure.isAsOldAsData(),
+		followsSidecar: !untilFailure.continuesFrom(daysBeforeSidecar),
 	}
+	if f.beganInData {
+		f.since = dateBefore(h.End, time.Duration(len(all)-untilFailure.onset(daysBeforeSidecar))*timeline.Day)
+	}
+	return f
 }
 
 func dateBefore(end time.Time, age time.Duration) string {

@@ -4,11 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
-	"github.com/mesh-audit/mesh-audit/internal/load/traffic/timeline"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
@@ -80,11 +78,7 @@ func (a *advisor) canShowUnused() bool {
 	if isIncomplete || a.traffic == nil || a.traffic.Expired() {
 		return false
 	}
-	staleDays := a.StaleDays
-	if end := a.traffic.End(); !end.IsZero() {
-		staleDays = max(staleDays, int(time.Since(end)/timeline.Day))
-	}
-	return staleDays <= maxStaleDays && slices.ContainsFunc(a.sidecarClients(), (*client).hasPeriod)
+	return slices.ContainsFunc(a.sidecarClients(), (*client).hasPeriod)
 }
 
 // clientTest returns a test for a known client in another namespace. A broad policy or a scraper makes a Sidecar keep a host,

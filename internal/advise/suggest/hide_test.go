@@ -100,7 +100,6 @@ func TestHidesOnlyServicesThatStayReachable(t *testing.T) {
 		"a server in the mesh": {
 			others: service("data/db", "clusterIP: None, ports: [{name: tcp, port: 5432}]") + deployment("data/db", 12, ""), want: "ops/kubelet",
 		},
-		"old traffic data": {options: Options{StaleDays: maxStaleDays + 1}},
 		"unread manifests": {options: Options{Incomplete: true}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -28,6 +28,7 @@ const (
 	KeptExpired       KeptReason = "dataExpired"       // the saved traffic data is too old
 	KeptShortPeriod   KeptReason = "shortPeriod"       // the data lacks a day of the week for it
 	KeptBatch         KeptReason = "batchPods"         // its pods end before they have a week of data
+	KeptJobNotRun     KeptReason = "jobNotRun"         // it is a CronJob that has not run in the period of the data
 	KeptIdle          KeptReason = "idle"              // it has no running pod that could supply the missing data
 	KeptProxyless     KeptReason = "proxyless"         // it uses proxyless gRPC, so no Envoy reports its requests
 	KeptForwarder     KeptReason = "forwarder"         // it gets new backends without being redeployed
@@ -67,6 +68,8 @@ func (ev *evidence) missingEvidence(c *client) KeptReason {
 		return KeptProxyless
 	case ev.traffic.Expired():
 		return KeptExpired
+	case c.awaitsRun():
+		return KeptJobNotRun
 	case status == traffic.Disabled:
 		return KeptDisabled
 	case status == traffic.ServersOnly:

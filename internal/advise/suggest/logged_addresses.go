@@ -45,7 +45,7 @@ func (s *signFinder) checkAddress(t *target, c *client, line *dependency.Observa
 		s.addUnnamed(t, c, u, anyAddress)
 	case state == usual && !hasOwnEntry:
 		s.warnf("Connections from %s to %s fail, and %s might have that address. The check ignores this failure, "+
-			"because it is as old as the data, or older than the client's Sidecar.", c.id(), u.Address, examples(u.Candidates))
+			"because it is older than the client's Sidecar.", c.id(), u.Address, examples(u.Candidates))
 	case countsAsUnknown && s.hasAddressEntry(t, c, line.Port): // a host behind a CDN or a cloud load balancer changes its address
 		s.addUnnamed(t, c, u, anyAddress)
 	default:

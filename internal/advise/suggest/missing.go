@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
@@ -18,6 +19,8 @@ type dailyCheck struct {
 	omitted          omissions
 	withoutByteCount []string // the clients whose result depends on a response that their logs do not show
 	signs            *Signs   // only reported with traffic data
+	earlier          earlierFailures
+	witnesses        func() *dependency.Witnesses
 }
 
 // omissions has the hosts that the existing Sidecar omits, for the evidence of a client or of a target.
@@ -29,7 +32,10 @@ type omission struct {
 }
 
 func newDailyCheck(r *invocation, ev *evidence, unreadLogs []UnreadLog) *dailyCheck {
-	return &dailyCheck{invocation: r, evidence: ev, unreadLogs: unreadLogs, omitted: omissions{}, signs: &Signs{UnreadLogs: unreadLogs}}
+	return &dailyCheck{
+		invocation: r, evidence: ev, unreadLogs: unreadLogs, omitted: omissions{}, signs: &Signs{UnreadLogs: unreadLogs},
+		witnesses: sync.OnceValue(func() *dependency.Witnesses { return ev.dependencies.ForPods(ev.network) }),
+	}
 }
 
 // findOmissions reports and returns the missing hosts of all targets.
@@ -48,7 +54,7 @@ func (dc *dailyCheck) findOmissions() omissions {
 func (dc *dailyCheck) findMissing(t *target) {
 	for _, c := range t.clients {
 		for _, host := range sortedKeys(c.observed) {
-			dc.warnIfNotExported(c.samples[0], c.id(), host)
+			dc.checkExport(t, c, host)
 		}
 		type use struct {
 			dependency.Omission
@@ -139,13 +145,4 @@ func (dc *dailyCheck) addMissing(t *target, e *hostEvidence, proxy *mesh.Proxy, 
 // lists reports whether an egress host of a Sidecar matches a service, for the proxies of a namespace.
 func lists(s *sidecar, namespace string, service entry) bool {
 	return dependency.Imports(s.Spec, namespace, service.namespace, service.host)
-}
-
-// warnIfNotExported reports an observed host that no Sidecar can import.
-func (dc *dailyCheck) warnIfNotExported(proxy *mesh.Proxy, client, host string) {
-	services, scoper := proxy.View.ServicesByHost(host), dc.base.revisions[proxy.View.Revision].scoper
-	if len(services) > 0 && !slices.ContainsFunc(services, func(svc *mesh.Service) bool { return scoper.Visible(svc, proxy.Namespace) }) {
-		dc.warnf("%s uses %s, which is not exported to its namespace. No Sidecar can import that host. Check the exportTo of %s.",
-			client, host, refText(services[0].Ref))
-	}
 }

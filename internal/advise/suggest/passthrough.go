@@ -23,7 +23,7 @@ const (
 	answered                           // it is new and gets responses, from outside the mesh or from a TLS server in it
 	ended                              // it was new and suspicious, but stopped more than a day ago
 	suspicious                         // it began after the client, and the data cannot show whether it gets responses
-	failing                            // it began to go to the black hole, or to get no bytes back
+	failing                            // it goes to the black hole or gets no bytes back, and was not seen to do so before the Sidecar
 )
 
 // sentDays assumes that traffic without dates continues.
@@ -42,7 +42,7 @@ func (s *signFinder) stateOf(t *target, c *client, o *dependency.Observation) (p
 	sent := sentDays(o)
 	f := s.daysOf(t, c).latestFailure(s.dependencies.Coverage().History(o.Record))
 	switch {
-	case f.isNew && f.continues:
+	case f.followsSidecar && f.continues:
 		return failing, f.age
 	case f.beganInData && !f.continues && f.idle < timeline.Week:
 		return ended, f.age
@@ -54,7 +54,7 @@ func (s *signFinder) stateOf(t *target, c *client, o *dependency.Observation) (p
 	return dormant, o.Age
 }
 
-// beginningOf returns the date on which failing or suspicious traffic began, or "" if the data has no dates.
+// beginningOf returns the date on which failing or suspicious traffic began, or "" if the data does not show it.
 func (s *signFinder) beginningOf(t *target, c *client, o *dependency.Observation) string {
 	switch {
 	case o.Activity.Measured:
@@ -69,7 +69,8 @@ func (s *signFinder) beginningOf(t *target, c *client, o *dependency.Observation
 func (s *signFinder) stateWithoutResponses(t *target, c *client, o *dependency.Observation) passthroughState {
 	h := s.dependencies.Coverage().History(o.Record)
 	h.Failed = h.Sent
-	isOld := !c.precedes(o.Age) || !h.Sent.IsZero() && !s.daysOf(t, c).latestFailure(h).isNew
+	f := s.daysOf(t, c).latestFailure(h)
+	isOld := !c.precedes(o.Age) || !h.Sent.IsZero() && !(f.beganInData && f.followsSidecar)
 	isRecent := c.beganRecently(o.Age)
 	switch {
 	case isOld:

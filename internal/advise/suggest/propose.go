@@ -12,6 +12,7 @@ type proposer struct {
 	verifier *verifier
 	risks    *riskAssessor
 	verified []*draft
+	earlier  earlierFailures
 }
 
 func newProposer(r *invocation, ev *evidence, omitted omissions) *proposer {
@@ -40,7 +41,7 @@ func (p *proposer) proposeSidecars(depth verification) error {
 		return err
 	}
 	for _, d := range all {
-		d.inheritAcknowledgments()
+		d.acknowledge(p.earlier)
 	}
 	applied, err := p.verify(all, depth)
 	if err != nil {

@@ -105,6 +105,7 @@ const (
 const (
 	UnnamedHostGap result.GapCode = "traffic-unnamed-host"
 	UnwatchedGap   result.GapCode = "traffic-no-scoped-client"
+	UnexportedGap  result.GapCode = "traffic-host-not-exported"
 )
 
 // signFinder has what findSigns needs to know about the whole mesh.
@@ -128,8 +129,8 @@ func (dc *dailyCheck) newSignFinder() *signFinder {
 	return s
 }
 
-// findSigns looks for omitted hosts that findMissing cannot name.
-func (dc *dailyCheck) findSigns() {
+// findSigns looks for omitted hosts that findMissing cannot name. all includes the targets that are not selected.
+func (dc *dailyCheck) findSigns(all []*target) {
 	if dc.traffic == nil {
 		return
 	}
@@ -137,6 +138,7 @@ func (dc *dailyCheck) findSigns() {
 	dc.report.Signs = signs
 	dc.warnOfUnreadLogs()
 	finder := dc.newSignFinder()
+	dc.earlier = finder.findEarlierFailures(all)
 	withoutTCP := dc.traffic.MightOmitTCP(dc.current.Mesh())
 	scoped := slices.DeleteFunc(slices.Clone(dc.targets), func(t *target) bool { return !t.isScoped() })
 	hasData := false
@@ -182,7 +184,7 @@ func (dc *dailyCheck) findSigns() {
 		dc.block(UnwatchedGap, result.Ref{}, "Prometheus has no traffic for the last "+textui.Count(dc.StaleDays, "day", "days")+
 			". Check that it still scrapes the proxies.")
 	case dc.traffic.Expired():
-		dc.block(UnwatchedGap, result.Ref{}, "The saved traffic data has expired, so it omits newer requests.")
+		dc.block(UnwatchedGap, result.Ref{}, "The traffic data has expired, so it omits newer requests.")
 	case !hasData:
 		dc.block(UnwatchedGap, result.Ref{}, "The traffic data covers none of the clients that have a Sidecar. "+dc.coverageAdvice(scoped))
 	}
@@ -343,7 +345,11 @@ func (u UnnamedTraffic) String() string {
 			examples(u.Candidates)
 	}
 	if u.DeniedBy != "" {
-		return u.DeniedBy + " began to deny plaintext requests, which might be the passthrough traffic of " + u.Client + sinceText(u.Since)
+		return u.DeniedBy + " " + denialText(u.Since) + " plaintext requests, which might be the passthrough traffic of " +
+			u.Client + sinceText(u.Since)
+	}
+	if u.Unanswered && u.Since == "" {
+		return u.Client + " sends traffic to an unnamed host, and gets no response (the failure is as old as the data)"
 	}
 	if u.Unanswered {
 		return u.Client + " began to send traffic to an unnamed host, and gets no response" + sinceText(u.Since)

@@ -110,7 +110,7 @@ func Run(ctx context.Context, snap *snapshot.Snapshot, o Options) (*Report, erro
 	if err != nil {
 		return r.report, err
 	}
-	return r.report, r.propose(check.evidence, check.omitted)
+	return r.report, r.propose(check)
 }
 
 // checkExisting gathers the evidence for the selected namespaces, and runs the daily check on their Sidecars.
@@ -132,13 +132,14 @@ func (r *invocation) checkExisting(b *baseline, unreadLogs []UnreadLog) (*dailyC
 	if err := review.checkPeriods(len(omitted) > 0); err != nil {
 		return nil, err
 	}
-	check.findSigns()
+	check.findSigns(all.targets)
 	return check, nil
 }
 
 // propose adds the changes that the options ask for to the report.
-func (r *invocation) propose(ev *evidence, omitted omissions) error {
-	sidecars := newProposer(r, ev, omitted)
+func (r *invocation) propose(check *dailyCheck) error {
+	sidecars := newProposer(r, check.evidence, check.omitted)
+	sidecars.earlier = check.earlier
 	settings := newAdvisor(sidecars)
 	if r.CheckOnly {
 		return settings.offerAccessLogs()

@@ -18,9 +18,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
 
-// maxStaleDays is the age at which dated traffic data no longer shows that a service is unused. diff has the same limit.
-const maxStaleDays = 14
-
 // UsageReview decides, for scope, what the traffic data shows about the services in use.
 type UsageReview struct {
 	*advisor
@@ -29,7 +26,7 @@ type UsageReview struct {
 }
 
 // ReviewUsage gathers the evidence that Run would use. The index can have idle pods that the computation lacks.
-// Of the options, only Traffic, StaleDays and Namespace apply.
+// Of the options, only Traffic and Namespace apply.
 func ReviewUsage(ctx context.Context, current *audit.Computation, dependencies *dependency.Index, o Options) *UsageReview {
 	b := newUsageBaseline(current, dependencies, o.Traffic)
 	return newUsageReview(newInvocation(ctx, b, o), gatherEvidence(b, 0, false))
@@ -60,7 +57,7 @@ func AcceptsTraffic(ctx context.Context, current *audit.Computation, dependencie
 // The audit must cover all proxies, and have a Usage.
 func (u *UsageReview) MarkUnused() {
 	usage := u.current.Audit.Usage
-	covered, uncovered := u.countCovered(u.StaleDays)
+	covered, uncovered := u.countCovered()
 	usage.NotMarked = u.unfitInput(covered)
 	if usage.NotMarked != "" {
 		return
@@ -103,10 +100,9 @@ func newUsageBaseline(current *audit.Computation, dependencies *dependency.Index
 
 // countCovered counts the proxies and ambient pods with and without enough data to show that they do not use a host.
 // A workload without running pods, such as a CronJob, counts as one pod if it lacks the data.
-func (b *baseline) countCovered(staleDays int) (covered, uncovered int) {
+func (b *baseline) countCovered() (covered, uncovered int) {
 	count := func(pod *snapshot.Pod, e traffic.Evidence) {
-		isRecent := staleDays <= maxStaleDays && e.Period >= minimumWindow
-		isCovered := e.Status == traffic.Listed || isRecent && hasWeek(e)
+		isCovered := e.Status == traffic.Listed || e.Period >= minimumWindow && hasWeek(e)
 		switch {
 		case !pod.Idle && isCovered:
 			covered++
@@ -139,11 +135,10 @@ func mightRunAgain(pod *snapshot.Pod) bool {
 func (u *UsageReview) unfitInput(covered int) string {
 	a := u.current.Audit
 	isUnread := func(gap result.Gap) bool { return gap.Kind == result.Unread }
-	isOld := u.traffic.Expired() || u.StaleDays > maxStaleDays
 	switch {
 	case u.snap.Partial != "", slices.ContainsFunc(a.Gaps, isUnread), result.LeftOut(a.Diagnostics):
 		return "a part of the mesh was not read"
-	case covered == 0 && isOld:
+	case covered == 0 && u.traffic.Expired():
 		return "the traffic data is too old"
 	case u.mismatch != nil:
 		return u.mismatch.Problem // the remedies are flags of suggest

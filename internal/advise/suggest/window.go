@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 	"github.com/mesh-audit/mesh-audit/internal/load/traffic"
@@ -26,9 +27,10 @@ var ErrShortPeriod = errors.New("suggest needs 7 days, so that the data includes
 // hasPeriod reports whether a client was observed for long enough. A file without a period only causes a warning.
 func (c *client) hasPeriod() bool { return hasWeek(c.coverage) }
 
-func hasWeek(e traffic.Evidence) bool {
-	return e.Status <= traffic.Observed && (e.UnknownPeriod || e.Period >= minimumWindow && !e.OmitsWeekdays)
-}
+func hasWeek(e traffic.Evidence) bool { return e.Status <= traffic.Observed && e.Shortfall == "" }
+
+// awaitsRun reports a CronJob that has not run in the period of the traffic data.
+func (c *client) awaitsRun() bool { return c.coverage.Shortfall == result.JobNotRun }
 
 // isBatch reports a client whose pods can end before they are scraped.
 func (c *client) isBatch() bool { return strings.HasSuffix(strings.Split(c.kind, ".")[0], "job") }
@@ -60,7 +62,7 @@ func (eb *evidenceBuilder) weighEvidence() {
 			if (mightBeMissed || lastCallsMightFail) && !isPossibleClient {
 				eb.keepUnwitnessed(t, &c.hostEvidence, c.workload(), eb.network.PodOf(c.samples[0]))
 			}
-			if !c.hasPeriod() && !(mightBeMissed && observedIn[c.namespace]) {
+			if c.awaitsRun() || !c.hasPeriod() && !(mightBeMissed && observedIn[c.namespace]) {
 				c.lacksEvidence = true
 			}
 			if c.lacksEvidence && !eb.force {
@@ -78,6 +80,9 @@ func (eb *evidenceBuilder) weighEvidence() {
 func (eb *evidenceBuilder) shortfall(c *client) string {
 	if c.isProxyless() {
 		return c.workload() + " uses proxyless gRPC, so no Envoy reports its requests."
+	}
+	if c.awaitsRun() {
+		return c.workload() + " has not run in the period of the traffic data."
 	}
 	switch e := c.coverage; e.Status {
 	case traffic.Disabled:
@@ -149,7 +154,7 @@ func (tr *trafficReview) warnOfUncovered(clients []*client) {
 		effect = "Because of --force, their Sidecars might omit hosts that are in use."
 	}
 	kind := tr.unlessForced(KeepsImports)
-	var young, silent, disabled, withoutEnvoy []string
+	var young, silent, disabled, withoutEnvoy, notRun []string
 	namespaces := needs{}
 	for _, c := range clients {
 		if !c.lacksEvidence {
@@ -158,6 +163,10 @@ func (tr *trafficReview) warnOfUncovered(clients []*client) {
 		tr.report.Traffic.Uncovered = append(tr.report.Traffic.Uncovered, ClientReason{c.namespace, c.id(), reasonOf(c.coverage.Status)})
 		if c.isProxyless() {
 			withoutEnvoy = append(withoutEnvoy, c.id())
+			continue
+		}
+		if c.awaitsRun() {
+			notRun = append(notRun, c.id())
 			continue
 		}
 		switch c.coverage.Status {
@@ -179,6 +188,10 @@ func (tr *trafficReview) warnOfUncovered(clients []*client) {
 	}
 	if len(withoutEnvoy) > 0 {
 		tr.warnAs(kind, "Proxyless gRPC has no Envoy that reports the requests of %s. %s", examples(withoutEnvoy), effect)
+	}
+	if len(notRun) > 0 {
+		tr.warnAs(kind, "The traffic data includes no run of CronJob %s. %s List their hosts in a CSV file, and add it with --traffic.",
+			examples(notRun), effect)
 	}
 	if len(disabled) > 0 {
 		tr.warnAs(kind, "Telemetry resources keep the requests of %s out of the traffic data. %s", examples(disabled), effect)

@@ -32,7 +32,7 @@ func (c *classifier) narrowToRequests(v *verdict, usage *dependency.Usage) (fail
 	for id := range usage.Observed.All {
 		found, conclusive := c.replayObserved(v, c.Clients[id], hosts)
 		failures = append(failures, found...)
-		if conclusive {
+		if conclusive && c.witnesses.CoversPaths(c.Clients[id]) {
 			replayed.Add(id)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 	"github.com/mesh-audit/mesh-audit/internal/load/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/resource/unseen"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
@@ -125,8 +126,8 @@ func (c *classifier) replayUnidentified(v *verdict) (failures []*verdict) {
 	return failures
 }
 
-// unknownVerdict keeps the outcome, as without traffic data. If a setting of the monitoring or a missing manifest is the only obstacle,
-// a gap names it instead.
+// unknownVerdict keeps the outcome, as without traffic data. If the only obstacle is a setting of the monitoring, a missing manifest
+// or the schedule of a CronJob, a gap names it instead.
 func (c *classifier) unknownVerdict(v *verdict, unknown dependency.UnknownClients) *verdict {
 	part := v.with(unknown.Clients, v.category)
 	part.missing = unknown.Missing
@@ -135,6 +136,9 @@ func (c *classifier) unknownVerdict(v *verdict, unknown dependency.UnknownClient
 	case v.Client.Unconfirmed:
 		c.blockOnUnconfirmedClient(part)
 	case reason == result.DataExpired:
+	case reason == result.JobNotRun:
+		part.category = unused
+		c.blockOnJobs(part)
 	case reason == result.NoTCPSeries: // traffic.Seen reports the gap
 		part.category = unused
 	case reason == result.ReportsDisabled && v.Client.Kind != reach.NamedPrincipal:
@@ -145,6 +149,19 @@ func (c *classifier) unknownVerdict(v *verdict, unknown dependency.UnknownClient
 		c.noteUncovered(unknown)
 	}
 	return part
+}
+
+// blockOnJobs adds a gap for each client, which is a CronJob that has not run in the period of the traffic data.
+func (c *classifier) blockOnJobs(v *verdict) {
+	for id := range v.Clients.All {
+		pod := c.Clients[id].Pods[reach.Base]
+		job := c.Networks[reach.Base].Mesh.Snapshot.In(pod.Cluster).FindWorkload(inventory.WorkloadOf(pod.Pod))
+		c.gaps.Block("job-not-run", job.Ref(),
+			effect.Problem("the change might break requests from CronJob %s/%s, which has not run in the period of the traffic data.",
+				job.Namespace, job.Name).
+				Explain("The data cannot show whether the job calls the affected hosts.").
+				Next("List the job's hosts in a CSV file and add it with --traffic, or save the traffic after the job's next run."))
+	}
 }
 
 // blockOnTelemetry adds a gap for each Telemetry resource that keeps the clients' requests out of the traffic data.
@@ -220,7 +237,7 @@ func (c *classifier) noteUncovered(unknown dependency.UnknownClients) {
 	}
 }
 
-// trafficWarnings name the clients for which the verdict depends on missing or short traffic data.
+// trafficWarnings name the clients for which the verdict depends on missing traffic data.
 func (c *classifier) trafficWarnings() (warnings []result.Warning) {
 	const shown = 5
 	warnf := func(format string, names []string, args ...any) {
@@ -233,9 +250,6 @@ func (c *classifier) trafficWarnings() (warnings []result.Warning) {
 			slices.Sorted(maps.Keys(c.uncovered[advice])), advice)
 	}
 	warnf("This change affects traffic that has ended, and that therefore counts as unused: %s.", slices.Sorted(maps.Keys(c.ended.affected)))
-	young, stale := c.witnesses.ShortPeriods()
-	warnf("The traffic data has less than 7 days for %s, so it can miss infrequent requests that this change affects.", young)
-	warnf("The last week of the traffic data has nothing from %s, so it can miss new requests that this change affects.", stale)
 	return warnings
 }
 

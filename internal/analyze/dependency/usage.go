@@ -23,7 +23,7 @@ func (x *Index) Usage(a *result.Audit) *result.ServiceUsage {
 			selected := a.Find(proxy.Namespace, proxy.QualifiedName())
 			switch {
 			case selected == nil, proxy.Pod.Idle, proxy.Kind == mesh.WaypointProxy:
-			case x.Coverage().Of(proxy).Missing != "":
+			case !x.Coverage().Of(proxy).ShowsAbsence():
 				usage.Uncovered++
 			default:
 				received := servicesByGroup[selected.Group]

@@ -1,7 +1,7 @@
 package dependency
 
 import (
-	"maps"
+	"cmp"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -82,6 +82,7 @@ type clientClass struct {
 	reporting     reach.Set // their own proxy is a witness
 	blind         reach.Set // the others
 	blindByReason []UnknownClients
+	notRun        reach.Set // the blind CronJobs that have not run, so that no server is their witness either
 }
 
 // classOf returns a class that includes at least some clients.
@@ -101,6 +102,10 @@ func (w *Witnesses) classOf(view clientView, clients reach.Set) *clientClass {
 			class.reporting.Add(id)
 		default:
 			class.addBlind(id, w.describeMissing(missing))
+			pod := w.comparison.Clients[id].Pods[reach.Base]
+			if pod != nil && !w.Strict && w.evidenceOf(pod, view.kind).Shortfall == result.JobNotRun {
+				class.notRun.Add(id)
+			}
 		}
 	}
 	class.decided.AddAll(clients)
@@ -141,8 +146,20 @@ func (w *Witnesses) ownWitness(client *reach.Client, view clientView) (isListed 
 		return false, e.Missing
 	case !view.namesHost && w.base.Coverage().HasUnnamedTraffic(pod.Proxy(), view.kind):
 		return false, result.UnnamedDestination
+	case !IsShortLived(pod): // a job need not run on every day of the week
+		return false, e.Shortfall
 	}
 	return false, ""
+}
+
+// CoversPaths reports whether the data is long enough to have all URL paths that a client requests.
+func (w *Witnesses) CoversPaths(client *reach.Client) bool {
+	pod := client.Pods[reach.Base]
+	if pod == nil {
+		return true
+	}
+	e := w.evidenceOf(pod, traffic.Kind{})
+	return e.Shortfall == "" && e.Missing != result.ProxyNotScraped
 }
 
 // regainsReportingSidecar reports whether a change reverts a move to ambient mode that is newer than the data.
@@ -169,9 +186,9 @@ func (w *Witnesses) principalWitness(client *reach.Client, view clientView) (isL
 	}
 	e := w.base.Coverage().OfKind(standIns[0], view.kind)
 	if e.Status == traffic.Silent && e.Missing == result.ProxyNotScraped {
-		return false, ""
+		return false, e.Shortfall
 	}
-	return e.Status == traffic.Listed, e.Missing
+	return e.Status == traffic.Listed, cmp.Or(e.Missing, e.Shortfall)
 }
 
 // IsShortLived reports the sidecar of a Job, which mostly ends between two scrapes. ztunnel outlives the pod.
@@ -207,35 +224,6 @@ func (w *Witnesses) DisabledFor(pod *dataplane.Pod) traffic.DisabledMetrics {
 	return disabled
 }
 
-// ShortPeriods returns the workloads that were a witness with less than a week of data, and those that were one
-// although they have nothing in the last week.
-func (w *Witnesses) ShortPeriods() (young, stale []string) {
-	isYoung, isStale := map[string]bool{}, map[string]bool{}
-	for key, e := range w.evidence {
-		if w.reliedOnServers[key] && !e.UnknownPeriod && e.Period < timeline.Week {
-			isYoung[WorkloadName(key.pod)] = true
-		}
-	}
-	for id := range w.reliedOnClients.All {
-		pod := w.comparison.Clients[id].Pods[reach.Base]
-		if pod == nil {
-			continue
-		}
-		e := w.evidenceOf(pod, traffic.Kind{})
-		if e.Missing == result.NoHTTPSeries {
-			e = w.evidenceOf(pod, traffic.Kind{TCP: true})
-		}
-		switch {
-		case e.UnknownPeriod, e.Missing == result.ZtunnelNotScraped: // see regainsReportingSidecar
-		case e.Period < timeline.Week:
-			isYoung[WorkloadName(pod)] = true
-		case e.Idle >= timeline.Week:
-			isStale[WorkloadName(pod)] = true
-		}
-	}
-	return slices.Sorted(maps.Keys(isYoung)), slices.Sorted(maps.Keys(isStale))
-}
-
 func (w *Witnesses) describeMissing(reason result.MissingReason) result.MissingData {
 	const listHosts = " List all hosts of these clients in a CSV file, and add it with --traffic."
 	text := w.base.Coverage().Advice(traffic.NamespaceMissing)
@@ -261,6 +249,11 @@ func (w *Witnesses) describeMissing(reason result.MissingReason) result.MissingD
 		text = "An access log omits the TCP connections that are still open. Add metrics with --prometheus."
 	case result.ReportsDisabled:
 		text = "A Telemetry resource keeps these requests out of the traffic data."
+	case result.PeriodTooShort:
+		text = "The traffic data has less than 7 days for these clients, or lacks a day of the week. " +
+			"Collect more days with suggest --save-traffic, or list all hosts of these clients in a CSV file, and add it with --traffic."
+	case result.JobNotRun:
+		text = "These CronJobs have not run in the period of the traffic data." + listHosts
 	case result.ShortLivedClient:
 		text = "A job's pod can end before its metrics are scraped, and no server reports these requests." + listHosts
 	case result.UnnamedDestination:

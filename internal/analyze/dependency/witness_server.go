@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/traffic"
-	"github.com/mesh-audit/mesh-audit/internal/load/traffic/timeline"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
@@ -16,13 +15,7 @@ func (w *Witnesses) serverIsWitness(r Request, step *dataplane.Step) bool {
 	pod := step.Flow.At
 	kind := w.kindAt(r, step)
 	kind.Inbound = !pod.IsGateway()
-	e := w.evidenceOf(pod, kind)
-	isTooShort := w.Strict && e.Status == traffic.Observed && !e.UnknownPeriod && (e.Period < timeline.Week || e.OmitsWeekdays)
-	if e.Missing != "" || isTooShort || !w.showsAbsence(step, kind) {
-		return false
-	}
-	w.reliedOnServers[podTraffic{pod, kind}] = true
-	return true
+	return w.evidenceOf(pod, kind).ShowsAbsence() && w.showsAbsence(step, kind)
 }
 
 // showsAbsence reports whether a reporting server has no series that might include a request without naming its client and host.

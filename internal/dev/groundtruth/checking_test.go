@@ -25,7 +25,10 @@ const (
 	plainPort = 8443
 )
 
-var checkStart = time.Date(2026, time.January, 1, 12, 0, 0, 0, time.UTC)
+// checkStart returns noon of day 0, so that the data of a check ends on the real date, and has not expired.
+func checkStart(today int) time.Time {
+	return time.Now().UTC().Truncate(24*time.Hour).Add(12*time.Hour).AddDate(0, 0, -today)
+}
 
 // outage is a client's attempts to use a host that its Sidecar omits.
 type outage struct {
@@ -128,7 +131,7 @@ func (t *team) fails(day int) bool {
 }
 
 // expectation returns whether the check must report the client. isCertain is false if the metrics cannot show that.
-func (t *team) expectation(today int) (isReported, isCertain bool) {
+func (t *team) expectation(today int, withLogs bool) (isReported, isCertain bool) {
 	lastScraped := today
 	for t.unscraped(lastScraped) {
 		lastScraped--
@@ -136,7 +139,9 @@ func (t *team) expectation(today int) (isReported, isCertain bool) {
 	if t.noise(today) && t.fails(today) != t.fails(today-1) { // the two look like one failure, or like the noise alone
 		return false, false
 	}
-	return t.fails(lastScraped), true
+	// Only a log, or a day before the Sidecar, shows that noise is no outage.
+	isNoiseExplained := t.sidecarDay > 0 || withLogs && lastScraped == today
+	return t.fails(lastScraped) || t.noise(lastScraped) && !isNoiseExplained, true
 }
 
 // chart has one column for each day.
@@ -171,7 +176,7 @@ func (t *team) manifests(today int, annotation string) string {
 	if today < t.sidecarDay {
 		return text
 	}
-	created := "creationTimestamp: " + checkStart.AddDate(0, 0, t.sidecarDay).Format(time.RFC3339)
+	created := "creationTimestamp: " + checkStart(today).AddDate(0, 0, t.sidecarDay).Format(time.RFC3339)
 	object := meshtest.Object("Sidecar", namespace+"/default", policy, "egress: [{hosts: ["+strings.Join(hosts, ", ")+"]}]")
 	return text + strings.Replace(meshtest.Annotated(object, annotation), "metadata: {", "metadata: {"+created+", ", 1)
 }
@@ -209,7 +214,7 @@ func (t *team) log(today int) (text string) {
 			if on(day) {
 				text += fmt.Sprintf(`[pod/%s-7c5d9b8f6-m4w8z/istio-proxy] [%s] "- - -" 0 - - - "-" 27 %d 18 - "-" "-" "-" "-" "-" `+
 					"%s - %s 10.8.0.5:39998 - -\n",
-					t.client.name, checkStart.AddDate(0, 0, day).Format(time.RFC3339), bytesBack, t.cluster(), address)
+					t.client.name, checkStart(today).AddDate(0, 0, day).Format(time.RFC3339), bytesBack, t.cluster(), address)
 			}
 		}
 		add(t.fails, omittedAddress, 0)
@@ -241,7 +246,7 @@ func runDailyCheck(t *testing.T, teams []*team, today int, withLogs bool, annota
 			"hosts: ["+externalHost(n)+"], resolution: DNS, ports: [{name: tls, number: 443, protocol: TLS}]",
 			"endpoints: [{address: tunnel.example.com}]")
 	}
-	metrics := &trafficFile{start: checkStart, today: today}
+	metrics := &trafficFile{start: checkStart(today), today: today}
 	log := ""
 	for _, one := range teams {
 		manifests += one.manifests(today, annotations[one.client.namespace])
@@ -275,7 +280,7 @@ func checkDay(t *testing.T, teams []*team, today int, withLogs bool) (failing, h
 		}
 	}
 	for _, one := range teams {
-		isReported, isCertain := one.expectation(today)
+		isReported, isCertain := one.expectation(today, withLogs)
 		switch got := findings[one.client.String()]; {
 		case !isCertain:
 		case isReported && got == 1:
@@ -344,7 +349,7 @@ func checkAcknowledgments(t *testing.T, d dice) {
 	}
 }
 
-// Traffic that began to fail keeps failing the check until it stops, is repaired or is acknowledged. No other history fails it.
+// Failing traffic fails the check until it stops, is repaired or is acknowledged, unless it is older than the Sidecar.
 func TestCheckingRule(t *testing.T) {
 	const teamCount, quietTeamCount, interval = 40, 10, 11
 	failing, healthy := 0, 0

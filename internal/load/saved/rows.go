@@ -354,6 +354,9 @@ func workload(c *coder, w *snapshot.Workload) {
 	if c.format >= 16 {
 		c.row(&w.SelectedIstioLabels)
 	}
+	if c.format >= 19 {
+		c.row(&w.Schedule.Cron, &w.Schedule.TimeZone, &w.Schedule.Suspended)
+	}
 }
 
 func istiod(c *coder, i *snapshot.Istiod) {

@@ -24,7 +24,7 @@ const TrafficKey = "traffic"
 // Saved data vouches for the change that brings it, and not for later ones. The lifetimes start at the end of the data.
 const (
 	trafficLifetime = 2 * timeline.Day
-	// ReviewLifetime applies to the check of a change that adds or refreshes the data.
+	// ReviewLifetime applies to the check of a change that adds or refreshes the data, and to the data of flags.
 	ReviewLifetime = 14 * timeline.Day
 )
 

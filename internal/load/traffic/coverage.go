@@ -22,6 +22,7 @@ type Coverage struct {
 	ownHosts func() map[[2]string]bool
 	unnamed  func() map[workloadTraffic]bool
 	series   seriesIndex
+	runs     func() *jobRuns
 
 	// periods has the time in which each proxy was scraped or logged. A key with only a namespace stands for any proxy in it.
 	periods map[coverageKey]byCluster
@@ -30,7 +31,6 @@ type Coverage struct {
 	// unlisted has the namespaces that appear in metrics without istio_build. Such data does not list the proxies that are idle.
 	unlisted map[string]bool
 	clusters []string // that have a workload of this mesh; see clusterOf
-	// listsAll is true if a CSV file states all traffic. Beside metrics, such a file speaks only for the clients that it names.
 	listsAll bool
 	end      time.Time // of the dated metrics, or otherwise of the logs
 }
@@ -52,7 +52,8 @@ func (s *Seen) Coverage(m *mesh.Mesh) *Coverage {
 	c.servers = sync.OnceValue(c.findServers)
 	c.ownHosts = sync.OnceValue(c.findOwnHosts)
 	c.unnamed = sync.OnceValue(c.findUnnamed)
-	c.listsAll = s.hasFormat(csvFormat) && !s.hasFormat(metricsFormat)
+	c.runs = sync.OnceValue(c.findJobRuns)
+	c.listsAll = s.listsAll()
 	for _, file := range s.sources {
 		for _, proxy := range file.proxies {
 			if !file.someClients && !file.expired {
@@ -201,7 +202,7 @@ func (c *Coverage) clientOf(r *Record) string {
 }
 
 // IncludesAmbient reports whether the data includes the requests of workloads in ambient mode.
-func (c *Coverage) IncludesAmbient() bool { return c.listsAll || c.ofZtunnel(Kind{}).Missing == "" }
+func (c *Coverage) IncludesAmbient() bool { return c.listsAll || c.ofZtunnel(Kind{}).ShowsAbsence() }
 
 // HasServerReports reports whether the data includes the metrics of servers.
 func (s *Seen) HasServerReports() bool { return s.serverReports }

@@ -48,7 +48,13 @@ type Evidence struct {
 	OmitsWeekdays bool
 	// Missing is empty if the proxy counts as reporting, however short its period is.
 	Missing result.MissingReason
+	// Shortfall is set if the data covers too little time to show that the workload does not send a request.
+	// It is result.PeriodTooShort or result.JobNotRun. Every command depends on this one decision.
+	Shortfall result.MissingReason
 }
+
+// ShowsAbsence reports whether a request that the data lacks was not sent.
+func (e Evidence) ShowsAbsence() bool { return e.Missing == "" && e.Shortfall == "" }
 
 // recentPeriod is the time for which a day of the week counts. It equals the period that --prometheus reads.
 const recentPeriod = 35 * timeline.Day
@@ -58,7 +64,7 @@ func (c *Coverage) Of(p *mesh.Proxy) Evidence { return c.Earlier(p, 0) }
 
 // Earlier is like Of, but ignores the most recent part of the dated data.
 func (c *Coverage) Earlier(p *mesh.Proxy, ignored time.Duration) Evidence {
-	return c.evidence(p, question{anyProtocol: true}, c.disabledFor(p, Kind{}, Kind{TCP: true}), ignored)
+	return c.withSchedule(p, c.evidence(p, question{anyProtocol: true}, c.disabledFor(p, Kind{}, Kind{TCP: true}), ignored))
 }
 
 // question is a kind of traffic whose series the data might lack.
@@ -76,6 +82,13 @@ func (c *Coverage) missingSide(p *mesh.Proxy, inbound bool) result.MissingReason
 
 // OfKind is like Of, for one kind of traffic. It also accepts the result of mesh.Plain for a pod without a proxy.
 func (c *Coverage) OfKind(p *mesh.Proxy, k Kind) Evidence {
+	if k.Inbound {
+		return c.reportsOf(p, k)
+	}
+	return c.withSchedule(p, c.reportsOf(p, k))
+}
+
+func (c *Coverage) reportsOf(p *mesh.Proxy, k Kind) Evidence {
 	if !p.IsPlain() {
 		return c.evidence(p, question{Kind: k}, c.disabledFor(p, k), 0)
 	}
@@ -132,11 +145,17 @@ func (c *Coverage) evidence(p *mesh.Proxy, k question, disabled DisabledMetrics,
 		e.OmitsWeekdays = false
 	case !own.isEmpty():
 		e.Status = Observed
+		e.Shortfall = c.shortfall(own, ignored)
 	case !enabled:
 		e.Status = Disabled
 		e.DisabledBy = disabled
 	case isNamespaceLogged || !metrics.namespace.isEmpty():
 		e.Status = Silent
+		namespace := metrics.namespace
+		if isNamespaceLogged {
+			namespace = namespace.union(c.periods[coverageKey{logFormat, p.Namespace}].in(""))
+		}
+		e.Shortfall = c.shortfall(namespace, ignored)
 	case c.seen.serverReports && c.seen.hasFormat(metricsFormat) && metrics.kind.isEmpty():
 		e.Status = ServersOnly
 	default:
@@ -221,6 +240,7 @@ func (c *Coverage) ofZtunnel(k Kind) Evidence {
 	switch {
 	case metrics.in(cluster).isCurrent(c.end), !logs.isEmpty():
 		e.Status = Observed
+		e.Shortfall = c.shortfall(metrics.in(cluster).union(logs), 0)
 	case isGuess:
 		e.Status = NamespaceMissing
 		e.Missing = result.ClusterNotSelected
@@ -229,6 +249,14 @@ func (c *Coverage) ofZtunnel(k Kind) Evidence {
 		e.Missing = result.ZtunnelNotScraped
 	}
 	return e
+}
+
+// shortfall requires a period that includes weekly calls. Metrics that do not show their period are assumed to have one.
+func (c *Coverage) shortfall(observed presence, ignored time.Duration) result.MissingReason {
+	if e := c.measure(observed, ignored); e.UnknownPeriod || e.Period >= timeline.Week && !e.OmitsWeekdays {
+		return ""
+	}
+	return result.PeriodTooShort
 }
 
 // measure fills in the times.

@@ -15,6 +15,9 @@ type presence struct {
 
 func presenceOf(observed period, file *source) presence {
 	observed = observed.or(file.period)
+	if observed.isUnknown() && file.format == logFormat { // lines without a time can be from a single second
+		observed.undated = time.Second
+	}
 	return presence{observed, observed.isUnknown()}
 }
 

@@ -108,8 +108,8 @@ func (c *Coverage) serversOf(seen *sighting) []naming.Client {
 func (c *Coverage) OmitsServer(host string) bool {
 	return !c.listsAll && slices.ContainsFunc(c.servers().backends[naming.ShortName(host)], func(b backend) bool {
 		if p := c.proxies[b.namespace+"/"+b.workload]; p != nil {
-			return c.OfKind(p, Kind{Inbound: true}).Missing != ""
+			return !c.OfKind(p, Kind{Inbound: true}).ShowsAbsence()
 		}
-		return !b.ambient || c.ofZtunnel(Kind{Inbound: true}).Missing != ""
+		return !b.ambient || !c.ofZtunnel(Kind{Inbound: true}).ShowsAbsence()
 	})
 }

@@ -19,6 +19,7 @@ import (
 	k8snetworkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/utils/ptr"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/resource/inferencepool"
@@ -90,6 +91,8 @@ func (b *Builder) addWorkloadKind(obj runtime.Object, src result.Source) bool {
 		b.addWorkload("Job", &o.ObjectMeta, count(o.Spec.Parallelism), &o.Spec.Template, src)
 	case *batchv1.CronJob:
 		b.addWorkload("CronJob", &o.ObjectMeta, 0, &o.Spec.JobTemplate.Spec.Template, src)
+		schedule := Schedule{o.Spec.Schedule, ptr.Deref(o.Spec.TimeZone, ""), ptr.Deref(o.Spec.Suspend, false)}
+		b.snap.Workloads[len(b.snap.Workloads)-1].Schedule = schedule
 	default:
 		return false
 	}

@@ -338,6 +338,14 @@ type Workload struct {
 	ManualRollout bool `json:"-"`
 	// SelectedIstioLabels are the keys of Istio's labels in the selector, which is immutable. It is nil in a snapshot of format 15 or less.
 	SelectedIstioLabels []string `json:"-"`
+	// Schedule is zero for other kinds than CronJob, and in a snapshot of format 18 or less.
+	Schedule Schedule `json:"-"`
+}
+
+// Schedule has the fields of a CronJob that decide when it runs.
+type Schedule struct {
+	Cron, TimeZone string
+	Suspended      bool
 }
 
 // OwnerRef names a controller.

@@ -142,7 +142,9 @@ func checkVerdict(r *suggest.Report, signs *suggest.Signs) htmlreport.Message {
 	case len(signs.Unnamed) > 0:
 		m.Text = "the Sidecar of " + signs.Unnamed[0].Client + " might omit a host in use, but the traffic data does not name that host."
 	case slices.ContainsFunc(signs.PlaintextServers, func(s suggest.PlaintextServer) bool { return s.Denied }):
-		m.Text = "a server began to deny plaintext requests, but its metrics do not name the client."
+		m.Text = "a server denies plaintext requests, but its metrics do not name the client."
+	case slices.ContainsFunc(r.Gaps, func(g result.Gap) bool { return g.Code == suggest.UnexportedGap }):
+		m.Text = "requests fail because exportTo hides their host, which no Sidecar can import."
 	case slices.ContainsFunc(r.Gaps, func(g result.Gap) bool { return g.Code == suggest.UnwatchedGap }):
 		m.Text = "there is no current traffic data for any client that has a Sidecar."
 	case incomplete(r):

@@ -27,6 +27,8 @@ func keptTexts(k *suggest.KeptImports) (reason, remedy string) {
 		return "less than a week of data", "collect more with --save-traffic"
 	case suggest.KeptBatch:
 		return "short-lived batch pods", force
+	case suggest.KeptJobNotRun:
+		return "CronJob has not run", "list its hosts in a CSV file"
 	case suggest.KeptIdle:
 		return "idle workloads, no data", force
 	case suggest.KeptProxyless:
