@@ -56,12 +56,12 @@ func TestFilesOutsideTheEnvironments(t *testing.T) {
 		{name: "in a new environment", head: base.with(repository{settings: base[settings] + "  qa: {filename: [qa]}\n", "qa/all.yaml": mesh})},
 		{name: "in the dump of a cluster", base: dump, head: dump.with(repository{"cluster.yaml": mesh + base[old]})},
 		{name: "comment", head: base.with(repository{old: "# Retired.\n" + base[old]})},
+		{name: "moved", head: base.with(repository{old: "", "retired/route.yaml": base[old]})},
 
-		{name: "edited", head: base.edited(t, old, "old.example", "older.example"), headline: warning + " to " + old},
-		{name: "renamed resource", head: base.with(repository{old: publicRoute("shop/older", "old.example.com", "web")}), headline: warning},
-		{name: "edited template", head: base.edited(t, "legacy/lock.yaml.j2", "enabled", "locked"), headline: warning},
-		{name: "moved", head: base.with(repository{old: "", "retired/route.yaml": base[old]}), headline: warning + "s to " + old},
-		{name: "deleted", head: base.with(repository{old: ""}), headline: warning + " to " + old},
+		{name: "edited", head: base.edited(t, old, "old.example", "older.example"), status: noVerdict, headline: added},
+		{name: "renamed resource", head: base.edited(t, old, "name: old", "name: older"), status: noVerdict, headline: added},
+		{name: "edited template", head: base.edited(t, "legacy/lock.yaml.j2", "enabled", "locked"), status: noVerdict, headline: added},
+		{name: "deleted", head: base.with(repository{old: ""}), status: noVerdict, headline: "accept the deletion"},
 		{name: "untracked", head: base, untracked: repository{"lock.yaml": lock}, headline: warning + " to lock.yaml"},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -68,7 +68,7 @@ type Diff struct {
 	OtherEnvironments []*Diff `json:"otherEnvironments,omitempty"`
 	// The environments that have no report, each with the reason.
 	NotChecked []string `json:"notChecked,omitempty"`
-	// The changed files with Istio or Gateway API resources that no environment reads. A file that adds a resource has a gap instead.
+	// The untracked files with routes or policies that no environment reads. A file that Git tracks has a gap instead.
 	UncheckedFiles []string `json:"uncheckedFiles,omitempty"`
 	// OutsideStep says how to check the new files outside the environments, if they might have what a failing request lacks.
 	OutsideStep string `json:"-"`

@@ -357,6 +357,8 @@ func (out *parsed) add(it *item, h head, k kind, ref result.Ref) {
 			warnings, p = append(warnings, *p), nil
 		}
 	}
+	// Decryption removes the metadata of SOPS.
+	warnings = slices.DeleteFunc(warnings, func(w problem) bool { return w.unknownField == "sops" })
 	for i := range warnings { // one may be why the API server refuses the rest
 		out.warn(ref, &warnings[i])
 		if path := warnings[i].unknownField; path != "" {

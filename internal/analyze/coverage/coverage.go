@@ -46,6 +46,7 @@ var rules = []func(*Comparison){
 	(*Comparison).checkHiddenProviders,
 	(*Comparison).checkUnknownPickers,
 	(*Comparison).checkUnmodeledPools,
+	(*Comparison).checkUntracedRoutes,
 	(*Comparison).checkDisabledBackends,
 	(*Comparison).checkExtensionHosts,
 	(*Comparison).checkHeadlessPorts,

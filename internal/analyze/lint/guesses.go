@@ -25,8 +25,9 @@ func (p *Pass) weighGuesses(f *finding) {
 	if unproven != "" && !hasUserSeverity {
 		f.limitToWarning()
 	}
-	if f.guessedSidecar.Text != "" {
-		f.Fix = nil // it would break the server's own TLS
+	hasPlaceholder := slices.ContainsFunc(p.assumedCharts(), func(c assumedChart) bool { return c.placeholderIn(f) != "" })
+	if f.guessedSidecar.Text != "" || hasPlaceholder {
+		f.Fix = nil // it would break the server's own TLS, or replace the real value
 		f.edits = nil
 	}
 	f.guesses = strings.TrimSpace(unproven + " " + p.assumedGatewayNote(f))
@@ -113,7 +114,10 @@ func (p *Pass) isAssumedGateway(g *result.Group) bool {
 // assumedChartNote returns "" unless the finding involves a chart that was rendered with assumed values.
 func (p *Pass) assumedChartNote(f *finding) string {
 	for _, chart := range p.assumedCharts() {
-		if !p.involves(f, chart) {
+		if placeholder := chart.placeholderIn(f); placeholder != "" {
+			return fmt.Sprintf("%s is a placeholder for a Helm value of %s that is secret or not in the input.", placeholder, refText(chart.Object))
+		}
+		if chart.hasOnlyPlaceholders() || !p.involves(f, chart) {
 			continue
 		}
 		if chart.Topic == effect.DefaultValuesTopic {
@@ -136,6 +140,22 @@ func (p *Pass) findAssumedCharts() (charts []assumedChart) {
 		}
 	}
 	return charts
+}
+
+// hasOnlyPlaceholders reports whether all values are known, except those whose placeholders the gap lists as its facts.
+func (c assumedChart) hasOnlyPlaceholders() bool {
+	return c.Topic == effect.AssumedValuesTopic && len(c.Facts) > 0
+}
+
+// placeholderIn returns the placeholder that a finding quotes as a name, label or port, or "".
+func (c assumedChart) placeholderIn(f *finding) string {
+	const minLength = 5 // a shorter one is a count or weight, which any finding can contain
+	for _, placeholder := range c.Facts {
+		if c.hasOnlyPlaceholders() && len(placeholder) >= minLength && strings.Contains(f.Message+" "+f.Cause, placeholder) {
+			return placeholder
+		}
+	}
+	return ""
 }
 
 // deploys compares the places of the declarations. An ApplicationSet declares all its Applications in one place.

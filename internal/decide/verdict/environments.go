@@ -66,7 +66,7 @@ func RunAll(ctx context.Context, p *settings.Plan, o PlanOptions) (*Outcome, err
 	for _, name := range p.Dropped {
 		checks = append(checks, &Check{Sources: settings.Sources{Environment: name}, name: name, state: dropped, err: errDropped})
 	}
-	r.analyzeOneForUnused(ctx, checks)
+	r.analyzeForUnused(ctx, checks)
 	r.reportUnused(checks)
 	outcome, err := combine(checks, p.Skipped)
 	if err != nil || o.Reason == "" {

@@ -183,8 +183,8 @@ func TestReportLocatesChangedFiles(t *testing.T) {
 	if len(d.Inputs) != 1 || d.Inputs[0].EditedLine != specLine {
 		t.Errorf("got inputs %+v, want one edit in line %d", d.Inputs, specLine)
 	}
-	if len(d.Warnings) != 1 || !strings.Contains(d.Warnings[0].Text, ": other/mesh.yaml. ") {
-		t.Errorf("got warnings %v, want one that names the file outside the environment", d.Warnings)
+	if !slices.ContainsFunc(d.Gaps, func(g result.Gap) bool { return g.Blocking() && g.Object.Name == "other/mesh.yaml" }) {
+		t.Errorf("got gaps %v, want one that names the file outside the environment", d.Gaps)
 	}
 }
 

@@ -40,6 +40,7 @@ func (c *comparison) reportUnanalyzed(ctx context.Context, base, head *Mesh) {
 	if c.baseRead.summary() != nil && c.headRead.summary() != nil {
 		before.Gaps = slices.Concat(before.Gaps, unknownInBase(c.baseRead.files.Releases, c.headRead.files.Releases))
 		after.Gaps = append(after.Gaps, c.emptyBaseGaps()...)
+		after.Gaps = placeholder.WithRemovedReleases(after, c.baseRead.files.Releases, c.headRead.files.Releases)
 	}
 	if before.Partial != "" && before.Partial == after.Partial {
 		backends, gaps := placeholder.ForUnreadNamespaces(before, after)
@@ -133,6 +134,8 @@ func addHiddenChanges(change *render.Change, base, head *snapshot.Snapshot) []re
 		return nil
 	}
 	change.MayAffect = func(part *render.Unanalyzed) bool { return mayAffect(part, base) || mayAffect(part, head) }
+	change.Uses = usesOf(head, change.Head)
+	change.IstiodDigest = placeholder.IstiodDigest
 	gaps, unused := render.Account(change)
 	if change.SeesRemovals {
 		gaps = slices.Concat(render.CompareDefinitions(change.Base, change.Head), gaps, identityGaps(change.Head.Unanalyzed, base, head))
@@ -164,6 +167,11 @@ func (c *comparison) emptyBaseGaps() (gaps []result.Gap) {
 	for _, name := range c.untracked {
 		gaps = append(gaps, effect.Unknown("ignored-by-git", result.Ref{},
 			effect.Problem("Git ignores %s, so it has no earlier version to compare with.", name).Next(advice)))
+	}
+	for _, name := range c.headRead.summary().UntrackedCheckouts() {
+		gaps = append(gaps, effect.Unknown("untracked-checkout", result.Ref{Kind: "File", Name: name},
+			effect.Problem("%s is a checkout of another repository, so it has no earlier version to compare with.", name).
+				Next("If it is deployed, pass it to --on instead of -f. Otherwise, skip it with --exclude.")))
 	}
 	if len(gaps) == 0 {
 		for _, name := range c.headRead.summary().IgnoredAdditions(c.baseRead.summary()) {

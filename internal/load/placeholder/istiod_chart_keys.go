@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/yaml"
 
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/resource/release"
 )
 
@@ -66,7 +67,7 @@ func hasIstiodKey(values any) bool {
 func (x *index) istiodRelease(content []byte, others otherKeys) release.Release {
 	compared := comparedValues(content, true)
 	if values, isParsed := compared.(map[string]any); isParsed {
-		traffic := x.trafficValues(values, others)
+		traffic := trafficValues(values, others, x.control.views[0].Version)
 		if len(traffic) == 0 {
 			return release.Release{Name: "istiod", ControlPlane: true, TrafficDigest: new("")}
 		}
@@ -76,18 +77,18 @@ func (x *index) istiodRelease(content []byte, others otherKeys) release.Release 
 }
 
 // trafficValues returns a copy of istiod's values with only those that can affect traffic.
-func (x *index) trafficValues(values map[string]any, others otherKeys) map[string]any {
+func trafficValues(values map[string]any, others otherKeys, version mesh.Version) map[string]any {
 	traffic := map[string]any{}
 	for key, value := range values {
 		fields, isMap := value.(map[string]any)
 		fields = maps.Clone(fields)
 		switch {
 		case isMap && nestsIstiodValues(key):
-			fields = x.trafficValues(fields, others)
+			fields = trafficValues(fields, others, version)
 		case istiodInertKeys.Has(key), !istiodTrafficKeys.Has(key) && others == dropOtherKeys:
 			continue
 		case key == "env":
-			maps.DeleteFunc(fields, func(name string, _ any) bool { return !mayAffectTraffic(x.control.views[0].Version, name) })
+			maps.DeleteFunc(fields, func(name string, _ any) bool { return !mayAffectTraffic(version, name) })
 		case key == "global":
 			maps.DeleteFunc(fields, func(name string, _ any) bool { return slices.Contains(istiodInertGlobals, name) })
 		}

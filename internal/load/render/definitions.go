@@ -33,9 +33,7 @@ func CompareDefinitions(base, head *Summary) (gaps []result.Gap) {
 	}
 	for _, id := range slices.SortedFunc(maps.Keys(head.Definitions), byName) {
 		before, after := base.Definitions[id], head.Definitions[id]
-		if countAtLeast(after, source.Named) > 0 { // the user chose to combine these sources
-			continue
-		}
+		isCombined := countAtLeast(after, source.Named) > 0 // the user chose these sources, so each of them is deployed
 		used := after[len(after)-1]
 		ref := result.Ref{Kind: id.Kind, Namespace: id.Namespace, Name: id.Name, Source: used.Source}
 		deployer := source.Directory
@@ -44,9 +42,14 @@ func CompareDefinitions(base, head *Summary) (gaps []result.Gap) {
 		} else if onlyBuilds {
 			deployer = source.Build
 		}
-		if countAtLeast(after, deployer) < countAtLeast(before, deployer) {
+		isHidden := func(d Definition) bool {
+			// An overlay includes the edit of its base.
+			sharesEdit := isCombined && d.Source.File == used.Source.File && isNewVersion(used, before)
+			return !sharesEdit && isHiddenChange(d, used, before)
+		}
+		if !isCombined && countAtLeast(after, deployer) < countAtLeast(before, deployer) {
 			hiddenRemovals = append(hiddenRemovals, ref)
-		} else if i := slices.IndexFunc(after, func(d Definition) bool { return isHiddenChange(d, used, before) }); i >= 0 {
+		} else if i := slices.IndexFunc(after, isHidden); i >= 0 {
 			ref.Source = after[i].Source
 			gaps = append(gaps, effect.Bind(effect.Unknown("definition-overridden", ref,
 				effect.Problem("this resource was added or changed, but it was not analyzed, because a resource with the same name at %s "+
@@ -71,10 +74,12 @@ func countAtLeast(definitions []Definition, deployer source.Deployer) (n int) {
 
 // isHiddenChange reports an overridden definition that might be deployed, and that the base revision does not have.
 func isHiddenChange(d, used Definition, before []Definition) bool {
-	switch {
-	case d.Digest == used.Digest, d.Deployer == source.Directory && used.Deployer == source.Controller:
-		return false
-	case len(before) == 1:
+	isStrayCopy := d.Deployer == source.Directory && used.Deployer == source.Controller
+	return d.Digest != used.Digest && !isStrayCopy && isNewVersion(d, before)
+}
+
+func isNewVersion(d Definition, before []Definition) bool {
+	if len(before) == 1 {
 		return d.Text != before[0].Text
 	}
 	return !slices.ContainsFunc(before, func(old Definition) bool { return old.Digest == d.Digest })

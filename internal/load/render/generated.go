@@ -31,9 +31,55 @@ func (r *run) addGenerated(ctx context.Context) error {
 }
 
 // feedsGenerator reports whether the output of --render accounts for a changed file. The command does not list the files that it reads,
-// but a manifest that changes without any effect on the output is probably not one of them.
-func (c *Change) feedsGenerator(name string) bool {
+// so the output must show each changed document of the file.
+func (c *Change) feedsGenerator(e fileEdit) bool {
+	return c.mayAffectOutput(e.after.Base()) && c.outsideEditOf(e).isSettled()
+}
+
+// mayAffectOutput is false for a manifest that changes without any effect on the output. A program can be refactored.
+func (c *Change) mayAffectOutput(name string) bool {
 	return c.Head.output != nil && (!IsManifestName(name) || !bytes.Equal(c.Base.output, c.Head.output))
+}
+
+// printedDocuments has the names of the resources in the output of --render, by kind.
+type printedDocuments struct {
+	all, changed map[string][]string
+	digests      map[string]bool
+}
+
+func (c *Change) printed() *printedDocuments {
+	if c.outside.printed != nil {
+		return c.outside.printed
+	}
+	before, after := documentsIn(c.Base.output), documentsIn(c.Head.output)
+	p := &printedDocuments{all: map[string][]string{}, changed: map[string][]string{}, digests: map[string]bool{}}
+	for _, doc := range after {
+		p.all[doc.id.Kind] = append(p.all[doc.id.Kind], doc.id.Name)
+		p.digests[doc.digest] = true
+	}
+	removed, added := changedDocuments(before, after)
+	for _, doc := range slices.Concat(removed, added) {
+		p.changed[doc.id.Kind] = append(p.changed[doc.id.Kind], doc.id.Name)
+	}
+	c.outside.printed = p
+	return p
+}
+
+// isPrinted reports whether the output of --render shows the change of a document. The command can add a prefix or suffix to its name.
+func (c *Change) isPrinted(doc document, isInNewFile bool) bool {
+	isWithoutEffect := isInNewFile && bytes.Equal(c.Base.output, c.Head.output)
+	if c.Head.output == nil || doc.id.Kind == "" || isWithoutEffect {
+		return c.mayAffectOutput(doc.file)
+	}
+	mayBeDocument := func(name string) bool {
+		return !literalName.MatchString(doc.id.Name) || strings.Contains("-"+name+"-", "-"+doc.id.Name+"-")
+	}
+	output := c.printed()
+	if output.digests[doc.digest] || slices.ContainsFunc(output.changed[doc.id.Kind], mayBeDocument) {
+		return true
+	}
+	mayKeepOutput := doc.form != asManifest // as a refactored template does
+	return mayKeepOutput && slices.ContainsFunc(output.all[doc.id.Kind], mayBeDocument)
 }
 
 var sourceComment = regexp.MustCompile(`^# Source: (\S.*)`)

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -18,15 +17,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
-// changesMesh matches the hooks whose effect no manifest shows.
-var changesMesh = regexp.MustCompile(`(?s)\bistioctl\b|\bkubectl\b.*\b(label|annotate|patch)\b.*istio`)
-
-// hookCommandLine returns a hook's command, followed by its arguments.
-func hookCommandLine(hook any) string {
-	fields, _ := hook.(map[string]any)
-	return fmt.Sprintf("%v %v", fields["command"], fields["args"])
-}
-
 func (s *step) helmfileRelease(ctx context.Context) error {
 	r, err := decodeSpec[helmfile.Release](&s.controller)
 	if err != nil {
@@ -37,11 +27,7 @@ func (s *step) helmfileRelease(ctx context.Context) error {
 		s.use(s.entry.path.Root().Join(name))
 	}
 	for _, hook := range r.Hooks {
-		if changesMesh.MatchString(hookCommandLine(hook)) {
-			s.dependsOn(effect.Problem("a hook that configures Istio changed, but mesh-audit does not run hooks."), hook)
-		} else {
-			s.warnIfNew("A hook was added or changed. mesh-audit does not run hooks, so check that it does not affect traffic.", hook)
-		}
+		s.recordHook(hook)
 	}
 	if alias, _, _ := strings.Cut(r.Chart, "/"); !r.IsLocal && r.Error == "" && !strings.ContainsAny(alias, ":.") {
 		s.warnIfNew("The helmfile does not define the repository "+alias+`. Unless another helmfile or "helm repo add" does, `+

@@ -50,7 +50,15 @@ func (s *step) mergeValues(in *installation, own *helm.Values, isSecret bool) {
 	in.Values.Files = append(in.Values.Files, own.Files...)
 	if len(in.hidden) > known {
 		s.assume("the Helm values in %s are encrypted or secret, so the release was evaluated with placeholders for them", own.Files[0].Source)
+		s.limitAssumption(in.hidden[known].placeholder)
 	}
+}
+
+// limitAssumption states that the last assumption concerns only the values with placeholders.
+// Lint then treats only the findings that name a placeholder as unproven.
+func (s *step) limitAssumption(placeholder string) {
+	s.setTopic(effect.AssumedValuesTopic)
+	s.gaps[len(s.gaps)-1].Facts = []string{placeholder}
 }
 
 // hideBelow returns the value with placeholders for its hidden parts. The Booleans, zeros and empty strings of a Secret stay,
@@ -113,15 +121,27 @@ func (in *installation) hideNumber(path valuePath, value float64) float64 {
 	return placeholder
 }
 
-// recordPlaceholders adds the placeholders that the step used.
+// recordPlaceholders adds the placeholders that the step used to the summary, and to the gaps of limitAssumption.
 func (s *step) recordPlaceholders(summary *Summary) {
+	var ofValues []string
 	for _, in := range s.installations {
 		for _, h := range in.hidden {
-			summary.placeholders[h.placeholder] = true
+			ofValues = append(ofValues, h.placeholder)
 		}
 	}
-	for _, name := range slices.Concat(s.substitution.placeholders, s.missingPaths) {
+	for _, name := range s.missingPaths {
+		ofValues = append(ofValues, source.Placeholder(name))
+	}
+	for _, placeholder := range ofValues {
+		summary.placeholders[placeholder] = true
+	}
+	for _, name := range s.substitution.placeholders {
 		summary.placeholders[source.Placeholder(name)] = true
+	}
+	for i := range s.gaps {
+		if gap := &s.gaps[i]; gap.Topic == effect.AssumedValuesTopic && len(gap.Facts) > 0 {
+			gap.Facts = slices.Concat(gap.Facts, ofValues)
+		}
 	}
 }
 

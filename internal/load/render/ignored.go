@@ -2,6 +2,7 @@ package render
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
@@ -22,6 +23,24 @@ func (r *run) removeStandIns() {
 	}
 	r.out.Files = slices.DeleteFunc(r.out.Files, func(f File) bool { return isStandIn(f.Data) })
 	r.out.Documents = slices.DeleteFunc(r.out.Documents, func(d source.Document) bool { return isStandIn(d.Text) })
+}
+
+// UntrackedCheckouts returns the nested Git repositories from which routes, policies, Services or workloads were read.
+func (s *Summary) UntrackedCheckouts() (names []string) {
+	changed, _ := s.gitChanges()
+	for _, name := range changed {
+		if !strings.HasSuffix(name, "/") { // Git lists no other directories
+			continue
+		}
+		isInside := func(d Definition) bool { return strings.HasPrefix(d.Source.File, name) }
+		for _, definitions := range s.Definitions {
+			if slices.ContainsFunc(definitions, isInside) {
+				names = append(names, strings.TrimSuffix(name, "/"))
+				break
+			}
+		}
+	}
+	return names
 }
 
 // IgnoredAdditions returns the ignored files that would add routes, policies, Services or workloads to another revision.

@@ -22,16 +22,19 @@ type OutsideAdvice struct {
 	Unused []UnusedFile
 }
 
-// nextStep returns one step for all files that gain a resource, because a report prints only the first.
+// nextStep returns one step for all unchecked files, because a report prints only the first.
 // The step includes the new Services and workloads among the unassigned files. Without them, a correct route would fail.
-func (a *OutsideAdvice) nextStep(gaining, unassigned []UnusedFile) string {
-	files := slices.Concat(gaining, withBackends(unassigned))
+func (a *OutsideAdvice) nextStep(unchecked, unassigned []UnusedFile) string {
+	files := slices.Concat(unchecked, withBackends(unassigned))
 	premise, subject := "If it is deployed, ", "it"
 	if slices.ContainsFunc(files, func(file UnusedFile) bool { return file.Name != files[0].Name }) {
 		premise, subject = "If the files are deployed, ", "them"
 	}
-	return premise + a.inclusionStep(files, subject) +
-		" Otherwise, add " + subject + ` to "exclude", on the target branch first if the check uses --settings-from base.`
+	step := a.inclusionStep(files, subject)
+	if !slices.ContainsFunc(files, func(file UnusedFile) bool { return len(file.inclusions) > 0 }) {
+		step = "check that no request depends on " + subject + ", and accept the deletion with --accept REASON."
+	}
+	return premise + step + " Otherwise, add " + subject + ` to "exclude", on the target branch first if the check uses --settings-from base.`
 }
 
 // BackendStep says how to check the new Services among some unassigned files. It returns "" if there are none.
@@ -45,9 +48,11 @@ func (a *OutsideAdvice) BackendStep(unassigned []UnusedFile) string {
 // MoveStep says how to check a removed resource that one of some unassigned files now has. It returns "" if none has it.
 func (a *OutsideAdvice) MoveStep(unassigned []UnusedFile, removed result.Ref) string {
 	kind, _, _ := strings.Cut(removed.Kind, ".")
-	isSame := func(r outsideResource) bool { return r.id.Kind == kind && r.id.Name == removed.Name }
+	isSame := func(doc document) bool {
+		return doc.form != asModifier && doc.id.Kind == kind && doc.id.Name == removed.Name
+	}
 	for _, file := range unassigned {
-		if len(file.inclusions) > 0 && file.outside != nil && slices.ContainsFunc(file.outside.after, isSame) {
+		if len(file.inclusions) > 0 && file.outside != nil && slices.ContainsFunc(file.outside.added, isSame) {
 			return "If " + kind + " " + removed.Name + " has only moved to " + file.Name + ", " + a.inclusionStep(unassigned, "it")
 		}
 	}
@@ -86,8 +91,8 @@ func lacksNamespace(file UnusedFile) bool {
 		}
 		return in.method == addManifests && slices.Contains([]string{file.Name, path.Dir(file.Name)}, in.path.String())
 	})
-	return isPlain && file.outside != nil && slices.ContainsFunc(file.outside.after, func(r outsideResource) bool {
-		return r.id.Namespace == "" && r.id.Kind != "GatewayClass"
+	return isPlain && file.outside != nil && slices.ContainsFunc(file.outside.added, func(doc document) bool {
+		return doc.role == trafficRule && doc.id.Namespace == "" && doc.id.Kind != "GatewayClass"
 	})
 }
 
@@ -178,6 +183,8 @@ func (a *OutsideAdvice) describe(inclusions []inclusion) (clauses []string) {
 			clauses = append(clauses, "add "+names+` to "kustomize"`+key.place)
 		case addChart:
 			clauses = append(clauses, "add "+names+` to "releases"`+key.place+", as a chart with its name, namespace and values")
+		case addIstiodValues:
+			clauses = append(clauses, "add istiod's chart to \"releases\""+key.place+", with the values in "+names)
 		case addManifests:
 			clauses = append(clauses, "add "+names+` to "filename"`+key.place)
 		case renderTemplate:

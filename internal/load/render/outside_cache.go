@@ -4,6 +4,9 @@ package render
 // Each path is a source.Path.Key, because the Paths of different calls of Open are not equal. The zero value is ready to use.
 type outsideCache struct {
 	deployers    map[string]string // see outsideDeployers
+	edits        byPath[*outsideEdit]
+	gained       map[any]bool // see hasMovedIntoInput
+	printed      *printedDocuments
 	references   byPath[kustomizationReferences]
 	changedUsers map[string][]string
 	nearbyUsers  byPath[map[string][]string]

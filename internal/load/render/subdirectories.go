@@ -56,7 +56,9 @@ func (s *Summary) accountsFor(file source.Path) bool {
 	return s.hasEntry(file.Key()) || s.referenced.include(&entry{key: file.Key()}) || s.analyzes(file)
 }
 
-// skippedManifests returns the mesh manifests in the subdirectories of one side that nothing else accounts for.
+const useRecursive = "To include it, specify -R. " + orExclude
+
+// skippedManifests returns the files in the subdirectories of one side that nothing else accounts for.
 func (c *Change) skippedManifests(side *Summary) (parts []Unanalyzed) {
 	readers := slices.Concat([]*Summary{c.Base, c.Head}, c.Remotes)
 	affectsMesh := func(doc source.Document) bool { return weightOf(&doc) > 0 || isController(doc) }
@@ -67,23 +69,26 @@ func (c *Change) skippedManifests(side *Summary) (parts []Unanalyzed) {
 			}
 			text, err := file.Read()
 			isLinked := slices.ContainsFunc(dir.run.entries, func(e *entry) bool { return e.mayBeLink && bytes.Equal(e.text, text) })
-			if err != nil || isLinked || !bytes.Contains(text, []byte("apiVersion")) { // only one side might have the file
+			if err != nil || isLinked { // only one side might have the file
 				continue
 			}
-			if !isMeshManifest.Match(text) && !slices.ContainsFunc(source.Split(file.String(), text), affectsMesh) {
-				continue
+			part := Unanalyzed{Object: fileRef(file.String()), Reason: effect.Problem("the file is in a subdirectory.").Next(useRecursive)}
+			hasVersion := bytes.Contains(text, []byte("apiVersion"))
+			if hasVersion && (isMeshManifest.Match(text) || slices.ContainsFunc(source.Split(file.String(), text), affectsMesh)) {
+				part.Digest = source.Digest(source.Significant(string(text)))
+			} else { // a kustomization or values file, which comes and goes with the manifests that it modifies
+				part.Owner = file.From(dir.top)
+				part.Digest = versionOfAll(c.documentsOf(file))
+				part.Reason = effect.Problem("the edit can affect traffic, but it was not analyzed, because the file is in a subdirectory.").
+					Next(useRecursive)
 			}
 			if c.isInUncheckedEnvironment(file) {
 				continue
 			}
-			object := fileRef(file.String())
 			if side.Relocate != nil {
-				side.Relocate(&object.Source)
+				side.Relocate(&part.Object.Source)
 			}
-			parts = append(parts, Unanalyzed{
-				Object: object, Digest: source.Digest(source.Significant(string(text))),
-				Reason: effect.Problem("the file is in a subdirectory.").Next("To include it, specify -R. " + orExclude),
-			})
+			parts = append(parts, part)
 		}
 	}
 	return parts

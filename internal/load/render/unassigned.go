@@ -75,4 +75,7 @@ func (r *run) isBuilt(dir source.Path) bool {
 	return r.out.Summary.referenced[kustomize.File(dir).Key()]&read != 0
 }
 
+// IsSample reports whether a path in a Git repository is under a directory of examples or tests.
+func IsSample(at source.Path) bool { return (at.InTree() || at.InGit()) && isSamplePath(at) }
+
 func isSamplePath(at source.Path) bool { return isTestPath(at) || isBelowAny(at, sampleDirectories) }

@@ -21,9 +21,9 @@ type UnusedFile struct {
 	Gap result.Gap
 
 	// The following fields are only for Unassigned; see OutsideChanges.
-	outside     *outsideEdit // nil without Istio or Gateway API resources
+	outside     *outsideEdit // nil if the file is exempt, or changes no document
 	addsBackend bool         // the file is new, and has a Service or a workload
-	inclusions  []inclusion  // empty if the file gains none of these resources
+	inclusions  []inclusion  // empty for a deleted file
 }
 
 // Relevance decides how an unused file is reported, unless another environment analyzes it.
@@ -95,7 +95,8 @@ func (c *Change) unrenderedValues(e fileEdit) (found []UnusedFile) {
 			found = append(found, why.unused(e))
 		}
 		for _, in := range s.installations {
-			if len(s.valuesFiles) == 0 && in.mayHaveValues(e.after) { // otherwise, the trials show the effect
+			isNew := e.before.IsMissing() && s.valuesFiles[e.after.String()] == ""
+			if (len(s.valuesFiles) == 0 || isNew) && in.mayHaveValues(e.after) { // otherwise, the trials show the effect
 				found = append(found, s.unusedValuesFile(in, e))
 			}
 		}
@@ -170,15 +171,20 @@ func (s *step) unusedValuesFile(in *installation, e fileEdit) UnusedFile {
 	}
 	if !in.location.IsZero() && in.location.IsDir() {
 		used := meshValues(in.location)
-		if !slices.ContainsFunc(e.editedValues(), func(v value) bool { return used.overlap(v.Path) }) {
+		values := e.editedValues()
+		if !existed { // repeating a default changes nothing
+			values = effect.Unmatched(values, valuesInFile(in.location.Join("values.yaml")), value.identity)
+		}
+		if !slices.ContainsFunc(values, func(v value) bool { return used.overlap(v.Path) }) {
 			return UnusedFile{}
 		}
 	}
 	// Flux, Argo CD and helmfile name every file that they deploy. A list in the settings can be incomplete.
 	isListed := s.controller.Kind == "" && s.entry.kind == releaseEntry
-	isAlternative := existed && exists && 2*len(foreign) < len(edited.Merged) && !sampleValues.MatchString(e.after.String())
+	isAlternative := exists && 2*len(foreign) < len(edited.Merged) && !sampleValues.MatchString(e.after.String())
+	isUnreferenced := s.valuesFiles != nil
 	relevance := NotRendered
-	if isListed && isAlternative {
+	if (isListed || isUnreferenced && !existed) && isAlternative {
 		relevance = MayBeDeployed
 	}
 	return e.unused(relevance, "no release in the input uses this values file",

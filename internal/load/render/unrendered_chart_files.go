@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
@@ -64,8 +63,7 @@ func (e fileEdit) readerTests(name string) (tests []readerTest) {
 func (e fileEdit) editedValues() []value {
 	before := valuesInFile(e.before)
 	after := valuesInFile(e.after)
-	identity := func(v value) string { return source.Digest(v.Path, v.Content) }
-	edited := slices.Concat(effect.Unmatched(before, after, identity), effect.Unmatched(after, before, identity))
+	edited := slices.Concat(effect.Unmatched(before, after, value.identity), effect.Unmatched(after, before, value.identity))
 	return slices.DeleteFunc(edited, func(v value) bool { return v.isInert(mayBeForIstio(e.after)) })
 }
 

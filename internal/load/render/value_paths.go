@@ -23,6 +23,8 @@ type value struct {
 	at result.Source
 }
 
+func (v value) identity() string { return source.Digest(v.Path, v.Content) }
+
 // valuesBelow returns the leaves of decoded YAML. A list is one leaf.
 func valuesBelow(parent value, content any) (values []value) {
 	fields, _ := content.(map[string]any)

@@ -41,13 +41,16 @@ func (f File) RenderOptions(environment string) (render.Options, error) {
 	return RenderOptionsOf(&v.Sides.Options.Options), nil
 }
 
-// uncheckedEnvironments returns the inputs of the environments that the comparison omits.
+// uncheckedEnvironments returns the inputs of the environments that the comparison omits, including those that the change removes.
 func (p *Plan) uncheckedEnvironments() (inputs []render.Options) {
-	file := &p.files.Head.File
-	for _, name := range file.WithInput(false) {
-		options, err := file.RenderOptions(name)
-		if err == nil && !slices.Contains(p.Names, name) { // the environment's own check reports the error
-			inputs = append(inputs, options)
+	seen := slices.Clone(p.Names)
+	for _, file := range []*File{&p.files.Head.File, &p.files.Base.File} {
+		for _, name := range file.WithInput(false) {
+			options, err := file.RenderOptions(name)
+			if err == nil && !slices.Contains(seen, name) { // the environment's own check reports the error
+				inputs = append(inputs, options)
+			}
+			seen = append(seen, name)
 		}
 	}
 	return inputs

@@ -48,7 +48,8 @@ func (r *Repository) printUnassigned(p *textui.Printer) {
 	section := p.Section("Not in any environment")
 	section.Paragraph(some(r.Unassigned, maxPaths))
 	fix := "If one of these paths is deployed, add it to its environment in " + settings.FileName +
-		`: a chart under "releases" with its values, and other paths under "filename".`
+		`: a chart under "releases" with its values, and other paths under "filename".` +
+		` Otherwise, add it to "exclude", so that an edit of its routes does not block a check.`
 	if r.Root != "." {
 		fix += " In that file, paths start at the repository's root."
 	}
