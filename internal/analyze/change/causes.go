@@ -19,8 +19,8 @@ import (
 
 // Limits of the search for causes. Requests beyond them list their suspects.
 const (
-	smallMesh        = 500    // pods and Services; a larger mesh is reduced to the namespaces of the requests
-	stateObjects     = 25_000 // pods and Services, summed over the intermediate meshes
+	smallMesh        = 500    // pods, Services and routes; a larger mesh is reduced to the namespaces of the requests
+	stateObjects     = 25_000 // pods, Services and routes, summed over the intermediate meshes
 	minStates        = 32
 	maxStates        = 1000
 	maxTestedClients = 32   // for each request
@@ -39,10 +39,10 @@ type causeSearch struct {
 	isDefault bool        // the limit can grow if the intermediate meshes are reduced
 }
 
-// sizeOf counts the pods and Services of a mesh.
+// sizeOf counts the pods, Services and routes of a mesh.
 func sizeOf(m *mesh.Mesh) (size int) {
 	for _, snap := range m.Snapshot.Clusters() {
-		size += len(snap.Pods) + len(snap.Services)
+		size += len(snap.Pods) + len(snap.Services) + len(snap.VirtualServices) + len(snap.Routing)
 	}
 	return size
 }
