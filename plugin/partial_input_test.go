@@ -77,10 +77,10 @@ func TestFirstRouteToMissingGateway(t *testing.T) {
 	m.expectBothWays(known, gatewayAPIRoute("shop/new", "new.example.com", "front, sectionName: https", 80), passes, "No new failures")
 	m.expectBothWays(known, gatewayAPIRoute("shop/new", "new.example.com", "front, sectionName: https", 81), breaks, "new.example.com")
 
-	// Requests that succeed only at an assumed Gateway do not replace those of a deleted gateway or route.
+	// Nothing shows whether an assumed Gateway receives the requests of a deleted gateway or route.
 	elsewhere := strings.NewReplacer("edge/public", "infra/outer", "name: web}\n", "name: site}\n").Replace(route)
-	m.diff(storefront["edge.yaml"]+route, elsewhere, breaks, "www.example.com")
-	m.diff(route, elsewhere, breaks, "www.example.com")
+	m.diff(storefront["edge.yaml"]+route, elsewhere, noVerdict, "www.example.com")
+	m.diff(route, elsewhere, noVerdict, "www.example.com")
 }
 
 func TestAssumedGatewayJoinsTheInput(t *testing.T) {

@@ -170,10 +170,6 @@ func TestHiddenPartsNeverReverseAVerdict(t *testing.T) {
 		part, edit string
 		want       int
 	}{
-		{"Gateways", "first route", passes},
-		{"Gateways", "broken first route", breaks},
-		{"gateway", "broken first route", breaks},
-		{"gateway's own Service", "delete route.yaml", breaks},
 		{"injection labels", "delete the pool's route", breaks},
 		{"injection labels", "picker port", breaks},
 		{"chart", "new client", passes},

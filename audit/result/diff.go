@@ -117,6 +117,8 @@ type DiffSummary struct {
 	AssumedSidecars int `json:"assumedSidecars,omitempty"`
 	// Number of assumed sidecars whose configuration changes.
 	AssumedChanged int `json:"assumedChanged,omitempty"`
+	// Number of assumed gateways whose configuration changes, if the input also has a real gateway. No count of proxies then includes them.
+	AssumedGatewaysChanged int `json:"assumedGatewaysChanged,omitempty"`
 	// Number of changed proxies whose changes are all marked as assumed, and whose size stays the same.
 	OnlyAssumed int `json:"onlyAssumed,omitempty"`
 	// Number of proxies with a configuration change that breaks requests. The report's "calls" field lists the requests.

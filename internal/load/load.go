@@ -100,6 +100,8 @@ type Result struct {
 	Repeated        int          // objects that are given again, each with a diagnostic
 	// Replaced are the objects that were dropped because a later definition has the same name.
 	Replaced []Object
+	// GatewayPatches are the partial Deployments that can only modify an existing gateway. Objects does not have them.
+	GatewayPatches []Object
 	// Saved is the saved snapshot that was among the files, which the objects
 	// lie on top of; nil: none was.
 	Saved *saved.Mesh

@@ -31,7 +31,7 @@ func (c *classifier) weighAssumptions(v *verdict) {
 	}
 	condition := c.unknownNewBackend(v)
 	if v.category == broken {
-		condition = cmp.Or(c.restsOnPlaceholder(v), c.routeInChart(v), c.movesFromAssumedGateway(v))
+		condition = cmp.Or(c.restsOnPlaceholder(v), c.routeInChart(v), c.movesBetweenGateways(v), c.dependsOnReading(v))
 	}
 	if condition.Text != "" {
 		v.setDoubtful(describeOutcome(&v.After), ", ", condition)
@@ -122,36 +122,6 @@ func (c *classifier) routeInChart(v *verdict) dataplane.Doubt {
 		Text:     "unless the Helm release whose values now name this host creates the route",
 		NextStep: "Download its chart with --allow-network",
 	}
-}
-
-// movesFromAssumedGateway covers a host that moves to another Gateway from one that is only assumed to exist.
-func (c *classifier) movesFromAssumedGateway(v *verdict) dataplane.Doubt {
-	if !v.losesGatewayRoute() {
-		return dataplane.Doubt{}
-	}
-	before, after := gatewaysOf(c.Networks[reach.Base].Mesh, v.Request.Host), gatewaysOf(c.Networks[reach.Head].Mesh, v.Request.Host)
-	for name, isAssumed := range before {
-		if _, kept := after[name]; kept || !isAssumed {
-			return dataplane.Doubt{}
-		}
-	}
-	// A Gateway that is assumed only for the change's own routes cannot make up for a lost route.
-	maps.DeleteFunc(after, func(name string, isAssumed bool) bool {
-		return isAssumed && !hasRoutesAt(c.Networks[reach.Base].Mesh, name)
-	})
-	if len(before) == 0 || len(after) == 0 {
-		return dataplane.Doubt{}
-	}
-	return dataplane.Doubt{
-		Text:     "but only if the previous Gateway exists: another Gateway now serves the host",
-		NextStep: "Add the previous Gateway " + effect.ToInput + ", or use --on with a cluster snapshot",
-	}
-}
-
-// hasRoutesAt reports whether any route names a Gateway, which is given as NAMESPACE/NAME.
-func hasRoutesAt(m *mesh.Mesh, gateway string) bool {
-	namesGateway := func(vs *mesh.VirtualService) bool { return slices.Contains(vs.Spec.GetGateways(), gateway) }
-	return slices.ContainsFunc(m.Views, func(view *mesh.View) bool { return slices.ContainsFunc(view.VirtualServices, namesGateway) })
 }
 
 // routesOf returns the VirtualServices that cover a host.

@@ -63,6 +63,13 @@ func (s server) imports(r *route) bool {
 	})
 }
 
+func (s server) location() string {
+	if s.pod.Placeholder() {
+		return "the namespace of its gateway, which is assumed to be " + s.pod.Namespace
+	}
+	return "namespace " + s.pod.Namespace
+}
+
 // uses reports whether the server applies a route to the hosts that both have.
 func (s server) uses(r *route) bool {
 	redirects := s.HTTPSRedirect() && !s.Protocol.IsTLS()
@@ -186,19 +193,17 @@ func publicHosts(r *route) []string {
 
 func (c *checker) whyNotServed(r *route, gateway snapshot.Key) (cause result.Cause) {
 	name, own := gateway.Namespace+"/"+gateway.Name, r.VirtualService.Ref()
-	if c.IsAbsentGateway(gateway) {
+	if len(c.servers()[name]) == 0 && c.IsAbsentGateway(gateway) {
 		return result.Cause{Object: own, Field: "spec.gateways", Text: "Gateway " + name + " does not exist"}
 	}
 	for _, s := range c.servers()[name] {
 		switch {
-		case s.Gateway.Placeholder():
-			return result.Cause{}
 		case s.hostFor(r) != "" && !r.appliesToPort(int(s.Spec.GetPort().GetNumber())) && !r.appliesToPort(s.Port):
 			cause = result.Cause{Object: own, Field: r.field, Text: "no server for host " + r.host + " has the port that the route matches"}
-		case s.hostFor(r) != "" && (s.imports(r) || s.pod.Placeholder()):
+		case s.hostFor(r) != "" && s.imports(r):
 			return result.Cause{}
 		case s.hostFor(r) != "":
-			cause = result.Cause{Object: own, Field: "spec.exportTo", Text: "the route is not exported to namespace " + s.pod.Namespace}
+			cause = result.Cause{Object: own, Field: "spec.exportTo", Text: "the route is not exported to " + s.location()}
 		default:
 			text := "no server accepts host " + r.host + " from namespace " + own.Namespace
 			cause = cmp.Or(cause, result.Cause{Object: s.Gateway.Ref(), Field: "spec.servers", Text: text})

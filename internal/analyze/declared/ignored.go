@@ -81,7 +81,8 @@ func (c *checker) whyIgnored(object *snapshot.Routing, host string) (cause resul
 		if idle.Object != object.Ref() {
 			continue
 		}
-		isMissing := idle.Missing.IsZero() || c.Inventory().Object(inventory.KeyOf(idle.Missing)).Presence == inventory.Absent
+		isParent := idle.Missing.Kind == snapshot.GatewayKind || idle.Missing.Kind == "Gateway" // knowsParents decides that
+		isMissing := idle.Missing.IsZero() || isParent || c.Inventory().Object(inventory.KeyOf(idle.Missing)).Presence == inventory.Absent
 		// A missing Service has a route, so a trace shows its failure.
 		rejectsBackend := idle.Fails != "" && (idle.Missing.Kind == "ReferenceGrant" || idle.Missing.Kind == inferencepool.Kind)
 		rejectsRoute := !served && !strings.HasPrefix(idle.Field, "spec.rules") && c.knowsParents(object)

@@ -208,6 +208,7 @@ func differences(d *result.Diff) string {
 		count(d.Summary.Changed, "proxy changes", "proxies change"),
 		count(d.Summary.IdleChanged, "idle workload changes", "idle workloads change"),
 		count(d.Summary.AssumedChanged, "assumed sidecar changes", "assumed sidecars change"),
+		count(d.Summary.AssumedGatewaysChanged, "assumed gateway changes", "assumed gateways change"),
 		count(d.Summary.Added, "proxy is added", "proxies are added"),
 		count(d.Summary.Removed, "proxy is removed", "proxies are removed"),
 		count(d.Summary.IdleAdded, "idle workload gains a proxy", "idle workloads gain a proxy"),

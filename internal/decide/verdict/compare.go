@@ -63,7 +63,7 @@ func warnOfTemporaryFailures(recovered, current *result.Diff) {
 func (o Options) isSettled(d *result.Diff) bool {
 	outcome := o.resultOf(d)
 	if len(o.Conditions) == 0 { // any difference decides
-		return outcome != result.GateIncomplete && (d.Summary.Changed > 0 || len(d.Inputs) == 0)
+		return outcome != result.GateIncomplete && (d.Summary.Changed+d.Summary.AssumedGatewaysChanged > 0 || len(d.Inputs) == 0)
 	}
 	return outcome == result.GatePassed || outcome == result.GateFailed && gate.FailingRequests(d.Unaccepted()) > 0
 }
@@ -125,6 +125,7 @@ func (o Options) compareAsIs(ctx context.Context, base, head *input.Mesh) (_ *re
 
 func (o Options) applyAccepted(d *result.Diff, head *input.Mesh) (unused []result.Warning) {
 	files := accept.UpgradeIdleClients(o.Accepted, d, head.Snapshot, o.Sides.Traffic, o.Paths)
+	files = accept.FollowAssumedGateways(files, d, head.Snapshot)
 	return accept.Apply(d, accept.UpgradeGateways(files, d, head.Snapshot, o.Paths), o.Paths)
 }
 

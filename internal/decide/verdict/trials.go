@@ -58,7 +58,8 @@ const passesWithValues = "The change edits a Helm chart that no release refers t
 
 // trials returns the assumptions that could turn a passing comparison into a failure.
 func (o Options) trials(d *result.Diff) []render.Trial {
-	proxiesChange := d.Summary.Changed+d.Summary.IdleChanged > 0 || len(d.Inputs) > 0 && o.Filter != "" // a policy can hide nothing else
+	changed := d.Summary.Changed + d.Summary.IdleChanged + d.Summary.AssumedGatewaysChanged
+	proxiesChange := changed > 0 || len(d.Inputs) > 0 && o.Filter != "" // a policy can hide nothing else
 	matters := map[render.Assumption]bool{
 		render.SameInput: o.SelectsByInput, render.WithValues: true, render.WithoutAdopted: true, render.WithGatewayPods: len(d.Inputs) > 0,
 		render.WithoutOverlays: !proxiesChange, render.WithoutUnconfirmed: proxiesChange || d.Summary.AssumedChanged > 0,

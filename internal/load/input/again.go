@@ -9,20 +9,17 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // listTrials records how the comparison can be repeated, and keeps what the trials can reuse.
-func (c *comparison) listTrials(head *Mesh) {
+func (c *comparison) listTrials(base, head *Mesh) {
 	if slices.Contains(append([]string{c.Base, c.Head, c.On}, c.Filenames...), load.Stdin) {
 		return
 	}
 	before, after := cmp.Or(c.baseRead.summary(), &render.Summary{}), cmp.Or(c.headRead.summary(), &render.Summary{})
 	gateways, moves := render.Trial{Assumes: render.WithGatewayPods}, render.Trial{Assumes: render.WithMoves}
-	for i := 0; head.Snapshot != nil && i < len(head.Snapshot.Gateways) && gateways.Files == nil; i++ {
-		if g := &head.Snapshot.Gateways[i]; inventory.LacksGatewayPods(head.Snapshot, g.Ref()) {
-			gateways.Files = []string{g.Source.File}
-		}
-	}
+	gateways.Files = fileWithoutGatewayPods(base.Snapshot, head.Snapshot)
 	trials := slices.DeleteFunc(append(render.Trials(before, after), gateways), func(t render.Trial) bool { return len(t.Files) == 0 })
 	moves.Variables, moves.Gaps = render.RenamedVariables(before, after)
 	overlays, gaps := render.NewOverlays(before, after)
@@ -41,4 +38,19 @@ func (c *comparison) reread(ctx context.Context, r *reading, tree fs.FS) (*readi
 	defer func(loaded func(*load.Result)) { c.Loaded = loaded }(c.Loaded)
 	c.Loaded = func(*load.Result) {}
 	return c.readTree(ctx, &reading{label: r.label, tree: tree, revision: r.revision, submodules: r.submodules})
+}
+
+// fileWithoutGatewayPods returns the file of one Gateway whose pods count as absent, in the head or before its deletion.
+func fileWithoutGatewayPods(base, head *snapshot.Snapshot) []string {
+	if base == nil || head == nil {
+		return nil
+	}
+	for _, side := range []*snapshot.Snapshot{head, base} {
+		for i := range side.Gateways {
+			if g := &side.Gateways[i]; (side == head || !head.Has(g.Key())) && inventory.LacksGatewayPods(side, g.Ref()) {
+				return []string{g.Source.File}
+			}
+		}
+	}
+	return nil
 }

@@ -84,6 +84,7 @@ func (c *comparison) assumeInSide(ctx context.Context, r *reading, overrides sna
 		return err
 	case c.On != "":
 		in.Overlay = c.baseRead.files
+		in.Change = c.headRead.files
 		placeholder.AddToBase(in)
 	case c.headRead == nil:
 		if c.overlaid != nil {

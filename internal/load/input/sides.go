@@ -159,7 +159,7 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 			s.warnings = slices.Concat(c.resetSettings(base), c.replacedClusters(base), c.repairs,
 				render.Warnings(c.baseRead.summary(), c.headRead.summary()), c.newFragments(),
 				render.IgnoredFieldWarnings(c.baseRead.summary(), cmp.Or(c.headRead, c.overlaid).summary()))
-			c.listTrials(head)
+			c.listTrials(base, head)
 			base.images = c.baseRead.images()
 			head.images = c.headRead.images()
 			err = c.join(ctx, base, head)

@@ -21,6 +21,7 @@ import (
 // Discover replaces the installer resources and unrendered Istio releases in r with the resources that they install.
 // Resources that are already in r take precedence. Invalid settings become diagnostics; the error reports a canceled context.
 func Discover(ctx context.Context, r *load.Result) error {
+	takeGatewayPatches(r)
 	rendered := istiodRevisions(r.Objects)
 	for _, in := range append(takeReleases(r), takeInstallers(r)...) {
 		if err := in.addTo(ctx, r, rendered); err != nil {

@@ -23,8 +23,11 @@ type delegation struct {
 }
 
 func (x *index) addDelegate(r *resource, to *networking.Delegate) {
-	key := snapshot.Key{Kind: "VirtualService", Namespace: cmp.Or(to.GetNamespace(), r.ref.Namespace), Name: to.GetName()}
-	x.delegates = append(x.delegates, delegation{r.ref, key})
+	x.delegates = append(x.delegates, delegation{r.ref, delegateKey(r.ref.Namespace, to)})
+}
+
+func delegateKey(namespace string, to *networking.Delegate) snapshot.Key {
+	return snapshot.Key{Kind: "VirtualService", Namespace: cmp.Or(to.GetNamespace(), namespace), Name: to.GetName()}
 }
 
 // delegateGaps reports the delegations to unknown VirtualServices that the change removes or alters.

@@ -53,6 +53,7 @@ func TestAdd(t *testing.T) {
 		"spec: {selector: {istio: ingressgateway}, servers: [{port: {number: 80, name: http, protocol: HTTP}, hosts: ['*']}]}")
 	policy := manifest("security.istio.io/v1", "AuthorizationPolicy", "web",
 		"spec: {rules: [{from: [{source: {principals: [cluster.local/ns/edge/sa/public-ingress]}}]}]}")
+	public := strings.Replace(route("web"), "hosts:", "gateways: [public], hosts:", 1)
 	running := manifest("v1", "Pod", "web", "spec: {containers: [{name: web, image: web}]}\nstatus: {podIP: 10.0.0.1}")
 	for name, test := range map[string]struct {
 		in   placeholder.Input
@@ -62,7 +63,8 @@ func TestAdd(t *testing.T) {
 		"no release":                  {input(t, route("cart")+service("web")), ""},
 		"typo":                        {input(t, route("carts")+service("cart"), chart("db", "1")), ""},
 		"gateway with an application": {input(t, gateway+route("web")), "istio-system/istio-ingressgateway"},
-		"gateway named by a policy":   {input(t, gateway+policy), "edge/istio-ingressgateway"},
+		"gateway named by a policy":   {input(t, gateway+policy+service("web")+public), "edge/istio-ingressgateway"},
+		"policy without a route":      {input(t, gateway+policy+route("web")), "istio-system/istio-ingressgateway"},
 		"cluster export":              {input(t, gateway+running), ""},
 	} {
 		placeholder.Add(test.in)

@@ -3,6 +3,7 @@ package placeholder
 import (
 	"cmp"
 	"iter"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -138,6 +139,8 @@ func (x *index) meshConfig(first *index, providers []provider) []assumption {
 	return []assumption{assume(from, objects,
 		"The mesh configuration is not in the input, so %s. Use --mesh-config to check that.", strings.Join(assumed, ", and "))}
 }
+
+var principalPattern = regexp.MustCompile(`/ns/([-a-z0-9]+)/sa/([-a-z0-9.]+)$`)
 
 // trustDomain returns the only trust domain that the policies name, with one of those policies. cluster.local is an alias
 // for any trust domain. If policies use it too, the other domain must name a namespace of this mesh.

@@ -32,6 +32,7 @@ func Compare(base, head *result.Audit, o Options) *result.Diff {
 			Inputs: []result.Input{}, Groups: []result.DiffGroup{}, Audiences: []result.Audience{}, Changes: []result.Change{},
 		},
 	}
+	c.hasRealGateway = slices.ContainsFunc(base.Proxies, isRealGateway) && slices.ContainsFunc(head.Proxies, isRealGateway)
 	c.out.Gaps = mergeGaps(base.Gaps, head.Gaps)
 	c.out.Diagnostics = mergeDiagnostics(base.Diagnostics, head.Diagnostics)
 	c.readInputs()
@@ -58,6 +59,8 @@ func Compare(base, head *result.Audit, o Options) *result.Diff {
 	c.reportDownloads()
 	return c.out
 }
+
+func isRealGateway(p result.Proxy) bool { return p.Kind == result.Router && !p.AssumedGateway }
 
 // side is one audit with what is looked up in it.
 type side struct {
@@ -127,6 +130,8 @@ type comparer struct {
 	resizedLists map[[2]sizedList][]resizedResource // see resizedResources
 
 	filterPolicies map[string][]int // see indexFilterPolicies
+
+	hasRealGateway bool // on both sides
 }
 
 // entry is a change with the pairs of groups that it is for.

@@ -11,7 +11,8 @@ import (
 // An edit that changes no known proxy, or that was not analyzed, can still affect the proxies and policies of the missing chart.
 func (c *comparer) reportDownloads() {
 	d := c.out
-	affected := d.Summary.Changed + d.Summary.IdleChanged + d.Summary.AssumedChanged + len(d.New) + len(d.Gone)
+	affected := d.Summary.Changed + d.Summary.IdleChanged + d.Summary.AssumedChanged + d.Summary.AssumedGatewaysChanged +
+		len(d.New) + len(d.Gone)
 	reachesProxy := affected > 0 || slices.ContainsFunc(d.Inputs, func(in result.Input) bool {
 		return len(in.Fields) > 0 || !c.onlyRollsOut(&in)
 	}) || slices.ContainsFunc(d.Gaps, func(g result.Gap) bool { return g.Blocking() && !effect.IsFailedDownload(g) })

@@ -17,6 +17,8 @@ type pair struct {
 	changed    bool
 	idle       int    // number of names that are idle pods
 	assumedFor string // see result.Proxy; an assumed sidecar has a pair of its own
+
+	isAssumedGateway bool
 }
 
 func (p *pair) running() int { return len(p.names) - p.idle }
@@ -98,6 +100,7 @@ func (m *matcher) add(base, head *result.Proxy) {
 		i = len(m.pairs)
 		m.index[key] = i
 		m.pairs = append(m.pairs, pair{base: key.base, head: key.head, was: base.Name, assumedFor: key.assumedFor})
+		m.pairs[i].isAssumedGateway = head.AssumedGateway
 	}
 	m.pairs[i].names = append(m.pairs[i].names, head.Name)
 	if head.Idle {

@@ -12,6 +12,12 @@ func (c *comparer) count(p *pair) {
 		}
 		return
 	}
+	if p.isAssumedGateway && c.hasRealGateway {
+		if p.changed {
+			s.AssumedGatewaysChanged++
+		}
+		return
+	}
 	s.Idle += p.idle
 	if p.changed {
 		s.Changed += p.running()

@@ -30,7 +30,7 @@ func (d Doubt) Message() effect.Message {
 // doubts has nil for a failure that the input always proves. A reason without a row depends on the backend.
 var doubts = map[Reason]func(*Network, *Path) Doubt{
 	FaultInjected: nil, DirectResponse: nil, NoRoute: nil, InvalidToken: nil, RoutingLoop: nil, AuthorizerFailed: nil, CalloutFailed: nil,
-	WrongRemoteIdentity: nil, RemotePodOutsideMesh: nil, ZtunnelInOtherNetwork: nil,
+	WrongRemoteIdentity: nil, RemotePodOutsideMesh: nil, ZtunnelInOtherNetwork: nil, BlockedByNetworkPolicy: nil,
 
 	DeniedByPolicy:    (*Network).identityDoubt,
 	NoHealthyUpstream: (*Network).podsDoubt,
@@ -39,13 +39,6 @@ var doubts = map[Reason]func(*Network, *Path) Doubt{
 	ConfigRejected: func(*Network, *Path) Doubt {
 		return Doubt{Text: "Envoy would reject the gateway's configuration, " +
 			"although a running gateway might still use an earlier, valid configuration"}
-	},
-	BlockedByNetworkPolicy: func(_ *Network, p *Path) (d Doubt) {
-		if from := p.Last().Flow.From; from != nil && from.Placeholder() {
-			d.Text = "a NetworkPolicy appears to block the gateway, but mesh-audit had to guess the gateway's namespace and labels"
-			d.NextStep = "Add the gateway's manifests " + effect.ToInput
-		}
-		return d
 	},
 }
 

@@ -1,0 +1,70 @@
+package change
+
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
+)
+
+const supplyGateway = "Add the gateway's manifests " + effect.ToInput + ", or use --on with a cluster snapshot"
+
+// movesBetweenGateways covers a host that moves to another Gateway, if either is assumed. Nothing shows whether they share pods.
+func (c *classifier) movesBetweenGateways(v *verdict) dataplane.Doubt {
+	if !v.losesGatewayRoute() {
+		return dataplane.Doubt{}
+	}
+	before, after := gatewaysOf(c.Networks[reach.Base].Mesh, v.Request.Host), gatewaysOf(c.Networks[reach.Head].Mesh, v.Request.Host)
+	for left, isLeftAssumed := range before {
+		for joined, isJoinedAssumed := range after {
+			_, isKept := after[left]
+			_, isOld := before[joined]
+			if !isKept && (isLeftAssumed || isJoinedAssumed && !isOld) {
+				return dataplane.Doubt{Text: "but the host moves to another Gateway, and one of the two is not in the input", NextStep: supplyGateway}
+			}
+		}
+	}
+	return dataplane.Doubt{}
+}
+
+// dependsOnReading covers a gateway that has several placeholders. A failure is certain only if each of them loses the request.
+func (c *classifier) dependsOnReading(v *verdict) dataplane.Doubt {
+	gatewayOf := func(client *reach.Client) string {
+		if client.Kind != reach.GatewayClient || client.Pods[reach.Base] == nil {
+			return ""
+		}
+		return client.Pods[reach.Base].Labels[placeholder.ReadingLabel]
+	}
+	gateway := gatewayOf(v.Client)
+	losesNothing := func(other *reach.Client) bool {
+		if other == v.Client || gatewayOf(other) != gateway {
+			return false
+		}
+		r := v.Request
+		r.Entry = dataplane.Entry{PodAddress: r.Entry.PodAddress}
+		before, _ := trace(c.Networks[reach.Base], other.Request(r, reach.Base)) // external clients exist in every mesh
+		after, _ := trace(c.Networks[reach.Head], other.Request(r, reach.Head))
+		return !increased(before.Failed(), after.Failed())
+	}
+	if gateway == "" || !slices.ContainsFunc(c.Clients, losesNothing) {
+		return dataplane.Doubt{}
+	}
+	return dataplane.Doubt{Text: "but the routes disagree about the gateway, whose pods are not in the input", NextStep: supplyGateway}
+}
+
+// skipAssumedSuccess claims no success at an assumed gateway if the input has a real one. The route might be meant for that one.
+func (c *classifier) skipAssumedSuccess(v *verdict) {
+	if pod := v.Client.Pods[reach.Head]; v.category == fixed && c.hasRealGateway && pod.IsGateway() && pod.Placeholder() {
+		v.category = ignored
+	}
+}
+
+// reachesAddedGateway reports a request to a Service that had no pods, and that now leads to a gateway.
+// A gateway is not expected to serve the host of its own Service.
+func (v *verdict) reachesAddedGateway() bool {
+	reason := v.Before.Worst.Outcome.Reason
+	hadNoPods := reason == dataplane.NoHealthyUpstream || reason == dataplane.NoEndpoints
+	return hadNoPods && v.Destination.Service != "" && v.Client.Kind != reach.GatewayClient && v.After.Worst.Last().Flow.At.IsGateway()
+}
