@@ -22,12 +22,12 @@ Read the file with -f or --on, for example in a CI job that has no cluster acces
 the same as for the original cluster or manifests.
 
 A snapshot contains only the data that the analysis needs:
-- The full specs of Istio resources, including the contents of EnvoyFilters and WasmPlugins.
+- The specs of Istio resources, including EnvoyFilters and WasmPlugins, with credentials masked.
 - Istio's annotations, and the environment variables that affect proxy configuration.
 - The hosts and ports of the services that workloads name, without the surrounding values.
 - The mesh configuration, with access tokens, certificates and header values masked.
 
-It never contains Secrets.`
+It never contains Secrets. Only you can read a new file.`
 
 func newSnapshotCommand(g *global) *cobra.Command {
 	f := &inputFlags{scaling: true}
@@ -81,7 +81,7 @@ func writeSnapshot(ctx context.Context, g *global, f *inputFlags, output string)
 	if output == load.Stdin {
 		err = write(g.streams.Out)
 	} else if err = keepExisting(output, outcome); err == nil {
-		err = userfile.Write(output, 0o666, write)
+		err = userfile.Write(output, 0o600, write)
 	}
 	if err != nil {
 		return unreadError(err)

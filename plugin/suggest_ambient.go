@@ -12,6 +12,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/advise/delivery"
+	"github.com/mesh-audit/mesh-audit/internal/advise/migration"
 	"github.com/mesh-audit/mesh-audit/internal/advise/suggest"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
@@ -82,12 +83,29 @@ func (f *suggestFlags) runAmbient(cmd *cobra.Command, g *global, in *input.Mesh)
 		if f.deployed != nil {
 			f.deployed = update.WithoutOverlay(f.deployed, in.Snapshot)
 		}
+		r.Ambient.Unmask(in.Snapshot.AllCredentials())
 		return f.writeAmbientStep(cmd.Context(), g, repository, r, outcome)
+	}
+	if f.output != "yaml" {
+		r.Ambient.OmitMaskedChanges()
+	} else if err := unmaskNextSteps(r.Ambient, in); err != nil {
+		return err
 	}
 	if err := f.printAmbient(g, r, repeatCommand(cmd)); err != nil {
 		return unreadError(fmt.Errorf("cannot write the report: %w", err))
 	}
 	return exitFor(outcome)
+}
+
+// unmaskNextSteps prepares the steps that -o yaml prints for deployment.
+func unmaskNextSteps(plan *migration.Plan, in *input.Mesh) error {
+	plan.Unmask(in.Snapshot.AllCredentials())
+	for _, step := range plan.NextSteps() {
+		if step.HasMask() {
+			return unreadError(migration.ErrMaskedCredential)
+		}
+	}
+	return nil
 }
 
 // openForAmbient returns the repository of --update, or else that of the input's manifests. It can be nil.
@@ -150,6 +168,7 @@ func (f *suggestFlags) undeployedStep(ctx context.Context, g *global, repository
 		g.notef("warning: cannot check that the earlier steps are deployed. Without your manifests, planning fails: %v", err)
 		return nil
 	}
+	r.Ambient.Unmask(f.deployed.AllCredentials())
 	if !update.IsBehind(repository, f.deployed, r.Ambient) {
 		return nil
 	}

@@ -414,7 +414,7 @@ func (out *parsed) note(ref result.Ref, line int, p *problem, kept bool) {
 	out.diagnostics = append(out.diagnostics, result.Diagnostic{
 		Source: out.source(line),
 		Object: ref,
-		Text:   withoutPattern(p.text),
+		Text:   withoutPattern(snapshot.NewMasker().Scrub(p.text)),
 		Kept:   kept,
 	})
 }

@@ -71,6 +71,9 @@ func (s *Step) Batch() (delivery.Batch, error) {
 		return batch, fmt.Errorf("the input has no Namespace manifest for %s, so the sidecars there are assumed, and the last step "+
 			"has no labels to edit. Commit a manifest with the namespace's current labels, or plan from the cluster", examples(s.assumedNamespaces))
 	}
+	if s.HasMask() {
+		return batch, ErrMaskedCredential
+	}
 	if len(s.manualEdits) > 0 {
 		text := "the step needs edits of pod templates that a chart or controller generates. " + strings.Join(s.manualEdits, " ")
 		if len(s.Requires) > 0 {

@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/predict/envoy"
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
 )
@@ -145,7 +146,7 @@ func describeConditions(rule *security.Rule, attributes []calls.RequestAttribute
 			}
 			text = "the request has no verified JWT"
 		} else if a.Value != "" {
-			text = fmt.Sprintf("%s is %q", a.Key, Redact(a.Key, strings.TrimPrefix(a.Value, "spiffe://")))
+			text = fmt.Sprintf("%s is %q", a.Key, credential.MaskAttribute(a.Key, strings.TrimPrefix(a.Value, "spiffe://")))
 		}
 		if conditions, values := conditionsOn(rule, a.Key); values > maxValues {
 			text += fmt.Sprintf(" (rule lists %d values)", values)
@@ -182,10 +183,10 @@ func conditionsOn(rule *security.Rule, key string) (out []string, count int) {
 		}
 		count += len(values) + len(notValues)
 		if len(values) > 0 {
-			out = append(out, field+": "+Redact(key, "["+strings.Join(values, ", ")+"]"))
+			out = append(out, field+": ["+strings.Join(values, ", ")+"]")
 		}
 		if len(notValues) > 0 {
-			out = append(out, "not"+strings.ToUpper(field[:1])+field[1:]+": "+Redact(key, "["+strings.Join(notValues, ", ")+"]"))
+			out = append(out, "not"+strings.ToUpper(field[:1])+field[1:]+": ["+strings.Join(notValues, ", ")+"]")
 		}
 	}
 	for _, from := range rule.GetFrom() {
@@ -208,16 +209,6 @@ func conditionsOn(rule *security.Rule, key string) (out []string, count int) {
 		add(when.GetKey(), "values", when.GetValues(), when.GetNotValues())
 	}
 	return out, count
-}
-
-var credentialName = regexp.MustCompile(`(?i)authorization|cookie|token|secret|password|(api|access|subscription)[-_]?key|jwt-assertion`)
-
-// Redact hides the value of a header whose name suggests a credential.
-func Redact(name, value string) string {
-	if credentialName.MatchString(name) {
-		return "[redacted]"
-	}
-	return value
 }
 
 // providerSetting returns a cause in extensionProviders. It names the revision's own ConfigMap if none sets that field.

@@ -40,7 +40,7 @@ func TestDeniedBySidecar(t *testing.T) {
 		{"method", shop + policy(onlyPost), firstRule + `request.method is "GET" (rule has methods: [POST])`},
 		{"JWT", shop + policy("rules: [{from: [{source: {requestPrincipals: ['*']}}]}]"), firstRule +
 			"no verified JWT; : no RequestAuthentication"},
-		{"credential", shop + policy("rules: [{when: [{key: 'request.headers[x-token]', values: [a]}]}]"), firstRule + "values: [redacted]"},
+		{"credential", shop + policy("rules: [{when: [{key: 'request.headers[x-token]', values: [hunter2]}]}]"), firstRule + "values: [RE~"},
 		{"deny all", shop + policy(deny, "rules: [{}]"), firstRule + "DENY rule matches all traffic"},
 		{"negated", shop + policy(deny, "rules: [{to: [{operation: {notPaths: [/]}}]}]"), firstRule + "(rule has notPaths: [/])"},
 		{"DENY on TCP", tcp + policy(deny, onlyPost), firstRule + "ignored on TCP"},

@@ -79,7 +79,7 @@ func (c *classifier) replayObserved(v *verdict, client *reach.Client, hosts []st
 			// One failure of an observed request is enough. The search tries the request without details first.
 			found := replayKey{d, client.ID, "failed " + reach.MethodOf(&replay.Request) + " " + observed.Path}
 			if increased(replay.Before.Failed(), replay.After.Failed()) && !c.replayed[found] {
-				c.replayed[found], failures = true, append(failures, replay)
+				c.replayed[found], failures = true, append(failures, c.withoutPrivateData(replay))
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
@@ -107,7 +108,7 @@ func (d *Details) check(m *mismatches, o *result.Outcome, from result.Caller) {
 		return parsed
 	}
 	retries, delay := cmp.Or(o.Retries, &result.Retries{}), cmp.Or(o.Delay, &result.Delay{})
-	equal(m, "location", d.Location, o.Location)
+	equal(m, "location", likeURL(d.Location, o.Location), o.Location)
 	equal(m, "cors.allowed", d.CORS.Allowed, o.CORS != nil && o.CORS.Allowed)
 	equal(m, "timeout", d.Timeout, duration(o.Timeout))
 	equal(m, "retries.attempts", d.Retries.Attempts, retries.Attempts)
@@ -137,7 +138,7 @@ func (d *Details) checkBackend(m *mismatches, a *result.Answer) {
 	r := cmp.Or(a.Request, &result.BackendRequest{})
 	equal(m, "tls.mode", d.TLS.Mode, cmp.Or(a.TLS, &result.TLS{}).Mode)
 	equal(m, "request.host", d.Request.Host, r.Host)
-	equal(m, "request.path", d.Request.Path, r.Path)
+	equal(m, "request.path", likeURL(d.Request.Path, r.Path), r.Path)
 	equal(m, "request.sni", d.Request.SNI, r.SNI)
 	m.headers("request header ", d.Request.Headers, d.Request.AbsentHeaders, r.Headers)
 }
@@ -155,9 +156,23 @@ func (d *Details) checkResponse(m *mismatches, o *result.Outcome) {
 	m.headers("response header ", d.ResponseHeaders, d.AbsentResponseHeaders, have)
 }
 
+// anyCredential is the expected value of a header that must be set, without putting its value into a test file.
+const anyCredential = "[redacted]"
+
+// likeURL masks an expected URL or path as the actual one is masked.
+func likeURL(want *string, have string) *string {
+	if want == nil {
+		return nil
+	}
+	return new(credential.MaskLike(*want, have))
+}
+
 func (m *mismatches) headers(label string, want map[string]string, absent []string, have map[string]string) {
 	for _, name := range slices.Sorted(maps.Keys(want)) {
-		equal(m, label+name, new(want[name]), have[strings.ToLower(name)])
+		actual := have[strings.ToLower(name)]
+		if want[name] != anyCredential || actual == "" {
+			equal(m, label+name, new(credential.MaskHeader(name, credential.MaskLike(want[name], actual))), actual)
+		}
 	}
 	for _, name := range absent {
 		if value, present := have[strings.ToLower(name)]; present {

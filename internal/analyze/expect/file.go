@@ -17,6 +17,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 )
 
 // Call is one call with what has to become of it.
@@ -251,12 +252,12 @@ func readCall(node *yaml.Node) (c Call, err error) {
 
 // asked is the call in one line.
 func (c *Call) asked() string {
-	words := []string{c.From, c.Method, c.Call}
+	words := []string{c.From, c.Method, credential.MaskQuery(c.Call)}
 	if len(c.Except) > 0 {
 		words[0] += " except " + strings.Join(c.Except, ", ")
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Headers)) {
-		words = append(words, name+": "+c.Headers[name])
+		words = append(words, name+": "+credential.MaskHeader(name, c.Headers[name]))
 	}
 	if c.SNI != "" {
 		words = append(words, "sni "+c.SNI)

@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/model/proxyless"
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
@@ -121,7 +122,7 @@ func (x *explainer) asked() result.Call {
 	if t.Scheme == "tcp" || t.Scheme == "tls" {
 		return c
 	}
-	c.Method, c.Path = cmp.Or(t.Method, http.MethodGet), t.Path
+	c.Method, c.Path = cmp.Or(t.Method, http.MethodGet), credential.MaskQuery(t.Path)
 	if t.gRPC() {
 		c.Method = http.MethodPost
 	}
@@ -129,7 +130,7 @@ func (x *explainer) asked() result.Call {
 		if c.Headers == nil {
 			c.Headers = map[string]string{}
 		}
-		c.Headers[name] = strings.Join(values, ",")
+		c.Headers[name] = credential.MaskHeader(name, strings.Join(values, ","))
 	}
 	return c
 }

@@ -12,9 +12,9 @@ import (
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/cause"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/predict/envoy"
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
 	"github.com/mesh-audit/mesh-audit/internal/trace/follow"
 )
@@ -34,7 +34,7 @@ func (x *explainer) routeDetails(ends []follow.End) result.RouteDetails {
 			x.addEffects(&d, &ends[i].Rounds[j])
 		}
 	}
-	d.ResponseHeaders, d.AppendedResponseHeaders = redacted(headers.Set), redacted(headers.Appended)
+	d.ResponseHeaders, d.AppendedResponseHeaders = masked(headers.Set), masked(headers.Appended)
 	d.RemovedResponseHeaders = slices.Sorted(maps.Keys(headers.Removed))
 	for i := range e.Rounds {
 		if action := e.Rounds[i].Branch.RouteAction(); action != nil &&
@@ -114,13 +114,14 @@ func retries(policy *routev3.RetryPolicy) *result.Retries {
 	return r
 }
 
-func redacted(headers map[string]string) map[string]string {
+// masked also covers the values that come from the request instead of a resource.
+func masked(headers map[string]string) map[string]string {
 	if len(headers) == 0 {
 		return nil
 	}
 	out := make(map[string]string, len(headers))
 	for name, value := range headers {
-		out[name] = cause.Redact(name, value)
+		out[name] = credential.MaskHeader(name, value)
 	}
 	return out
 }
@@ -156,11 +157,11 @@ func backendRequest(e *follow.End, tls *result.TLS) *result.BackendRequest {
 		return r
 	}
 	before, after := lowercaseHeaders(sent.Header), lowercaseHeaders(received.Header)
-	r.Host, r.Path, r.Headers = received.Authority, received.Path, redacted(after)
+	r.Host, r.Path, r.Headers = received.Authority, credential.MaskQuery(received.Path), masked(after)
 	if r.Host != sent.Authority {
 		r.Changes = append(r.Changes, "host is rewritten to "+r.Host)
 	}
-	if cmp.Or(r.Path, "/") != cmp.Or(sent.Path, "/") {
+	if cmp.Or(received.Path, "/") != cmp.Or(sent.Path, "/") {
 		r.Changes = append(r.Changes, "path is rewritten to "+r.Path)
 	}
 	for _, name := range slices.Sorted(maps.Keys(after)) {

@@ -17,6 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
 
@@ -179,13 +180,13 @@ func (r *recordedRequest) backendDifference(a *result.Answer) string {
 		return ""
 	case a.Request.Host != "" && a.Request.Host != seen.Host:
 		return "host " + a.Request.Host
-	case a.Request.Path != "" && a.Request.Path != seen.Path:
+	case a.Request.Path != "" && a.Request.Path != credential.MaskLike(seen.Path, a.Request.Path):
 		return "path " + a.Request.Path
 	}
 	for name, value := range a.Request.Headers {
-		// The application does not echo these headers, and explain does not evaluate format strings or show credentials.
+		// The application does not echo these headers, and explain does not evaluate format strings.
 		unrecorded := len(value) > 1024 || slices.Contains([]string{"authorization", "x-request-id", "x-forwarded-client-cert"}, name)
-		if !unrecorded && !strings.Contains(value, "%") && !strings.Contains(value, "redacted") && seen.Headers[name] != value {
+		if !unrecorded && !strings.Contains(value, "%") && credential.MaskLike(seen.Headers[name], value) != value {
 			return "header " + name + ": " + value
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/predict/envoy"
 	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
@@ -81,7 +82,7 @@ func noRouteText(t *traced) string {
 	if t.last.Branch.At(calls.Route) == nil {
 		return t.at() + " has no virtual host for " + t.target.virtualHost()
 	}
-	return t.at() + " has no route for " + t.target.Path + " on host " + t.target.virtualHost()
+	return t.at() + " has no route for " + credential.MaskQuery(t.target.Path) + " on host " + t.target.virtualHost()
 }
 
 func noRouteCauses(t *traced) []result.Cause {

@@ -33,6 +33,9 @@ func addFingerprints(snap *snapshot.Snapshot, findings []*finding) {
 func decodedObject(snap *snapshot.Snapshot, ref result.Ref) any {
 	key := snapshot.Key{Kind: ref.Kind, Namespace: ref.Namespace, Name: ref.Name}
 	text, err := json.Marshal(snap.OfCluster(ref.Cluster).SpecOf(key))
+	if unmasked := snap.OfCluster(ref.Cluster).Credentials.RevealJSON(text); unmasked != nil {
+		text = unmasked
+	}
 	var spec any
 	if err != nil || json.Unmarshal(text, &spec) != nil {
 		return nil

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
@@ -181,14 +182,14 @@ func coverCall(
 		for _, method := range orAny(r.Methods) {
 			sample, anyMethod := sampleOf(c, &r.Call, method), sampleOf(c, &r.Call, "")
 			matching := slices.DeleteFunc(slices.Clone(entries), func(e *entry) bool {
-				return e.Port != 0 && e.Port != r.Port || !strings.HasPrefix(r.Path, e.Path) ||
+				return e.Port != 0 && e.Port != r.Port || !strings.HasPrefix(r.Path, credential.AsReported(e.Path, r.Path)) ||
 					e.Method != "" && !strings.EqualFold(e.Method, method) ||
 					e.Backend != "" && !answeredBefore(c, e.Backend) || !matchesOutcome(c, outcomes, e.Outcome) ||
-					e.Only != nil && !slices.Contains(e.Only, sample) && !slices.Contains(e.Only, anyMethod)
+					e.Only != nil && !listsSample(e.Only, sample) && !listsSample(e.Only, anyMethod)
 			})
 			for _, client := range orAny(clients) {
 				acceptance := cover(matching, func(e *entry) bool {
-					return (e.Allowed == "" || e.Allowed == allowed[client]) &&
+					return (e.Allowed == "" || isSameAccess(e.Allowed, allowed[client])) &&
 						slices.ContainsFunc(orAny(e.From), func(pattern string) bool { return matchesClient(pattern, client) })
 				})
 				first, complete = cmp.Or(first, acceptance), complete && acceptance != nil

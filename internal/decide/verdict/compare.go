@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -146,6 +147,10 @@ type side struct {
 func (o Options) predict(base, head *input.Mesh) (before, after side, err error) {
 	options := audit.Options{
 		Select: o.Select, WithZtunnels: true, Details: true, SharedRoutes: true, BriefReasons: true, Messages: true, Watch: lint.Watched,
+	}
+	err = errors.Join(alignUnmaskedReport(base.Report, head, options), alignUnmaskedReport(head.Report, base, options))
+	if err != nil {
+		return before, after, err
 	}
 	var headMesh func() *audit.Mesh
 	if base.Report == nil && head.Report == nil {

@@ -37,6 +37,7 @@ func (i *Istiod) Overrides() (snapshot.Overrides, error) {
 		if o.MeshConfigYAML, o.MeshConfigFrom.Line, err = load.MeshConfig(text); err != nil {
 			return o, fmt.Errorf("%s: %w", i.MeshConfig, err)
 		}
+		o.MeshConfigYAML = snapshot.NewMasker().Variable("", o.MeshConfigYAML)
 	}
 	return o, nil
 }

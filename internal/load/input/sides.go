@@ -165,6 +165,7 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 			err = c.join(ctx, base, head)
 		}
 		if err == nil {
+			shareCredentials(base, head)
 			c.alignWithEarlierRelease(base, head)
 			err = c.deleteInRemotes(head)
 		}

@@ -339,6 +339,7 @@ func (l *laying) dropMadeNamespaces(rows *snapshot.Snapshot) {
 // merged is base with the rows on top.
 func (l *laying) merged(rows *snapshot.Snapshot, overrides snapshot.Overrides) *snapshot.Snapshot {
 	out := *l.base
+	out.Credentials = out.Credentials.With(rows.Credentials)
 	added := rows.Tables()
 	for i, t := range out.Tables() {
 		t.Merge(added[i], l.replaced)

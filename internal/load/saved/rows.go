@@ -131,6 +131,7 @@ func (c *coder) mesh(m *Mesh) {
 	if c.format >= 15 {
 		list(c, &s.Generators, func(c *coder, v *snapshot.Generator) { c.row(&v.Meta, long(&v.Spec)) })
 	}
+	credentials(c, s)
 }
 
 func routing(c *coder, v *snapshot.Routing) {

@@ -120,6 +120,7 @@ func Read(r io.Reader) (*Mesh, error) {
 		return nil, damaged(errors.New("unexpected data at the end of the file"))
 	}
 	migrate.Snapshot(m.Snapshot, c.format)
+	m.mask()
 	return m, nil
 }
 

@@ -97,6 +97,9 @@ func (f *filler) fill(v reflect.Value, path string) {
 	if strings.HasSuffix(path, ".Idle") || strings.HasSuffix(path, ".IdleProxies") { // a saved mesh has no idle pods
 		return
 	}
+	if strings.HasSuffix(path, ".Credentials") { // a file has only what is derived from them
+		return
+	}
 	if strings.HasSuffix(path, ".Moved") { // only a comparison simulates a restart
 		return
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
 	"github.com/mesh-audit/mesh-audit/internal/predict/xds"
 	"github.com/mesh-audit/mesh-audit/internal/resource/edits"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // run is the state of one run.
@@ -107,4 +108,4 @@ func (r *run) all() (*Computation, error) {
 }
 
 // objectsFormat is the last snapshot format that changed what is read from a manifest.
-const objectsFormat = 15
+const objectsFormat = snapshot.MaskedFormat

@@ -27,7 +27,7 @@ func newDifference(change string, was, is *result.Object) *difference {
 	}
 	if is != nil {
 		d.Head = is.Ref
-		d.Digest = is.Digest
+		d.Digest = cmp.Or(is.UnmaskedDigest, is.Digest)
 		d.manifest = cmp.Or(objectOf(is.Manifest), d.manifest)
 	}
 	if was != nil && is != nil {

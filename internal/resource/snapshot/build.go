@@ -21,6 +21,7 @@ func (b *Builder) Build() *Snapshot {
 		slices.SortStableFunc(s.Slices, func(a, c EndpointSlice) int { return compareMeta(&a.Meta, &c.Meta) })
 	}
 	s.ConfigMaps = meshConfigs(s.ConfigMaps, s.Istiods)
+	s.MaskCredentials()
 	s.settleAppConfigs()
 	s.settleCABundles(b.hasCA)
 	slices.SortStableFunc(s.Gaps, compareGaps)

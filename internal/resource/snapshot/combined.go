@@ -12,6 +12,7 @@ func (s *Snapshot) Combined() *Snapshot {
 		return s
 	}
 	out := &Snapshot{Gaps: s.AllGaps(), Partial: s.Partial, Overrides: s.Overrides, Elsewhere: map[Key]bool{}}
+	out.Credentials = s.AllCredentials()
 	tables := out.Tables()
 	for _, cluster := range s.Clusters() {
 		for i, t := range cluster.Tables() {

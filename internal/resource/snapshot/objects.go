@@ -13,6 +13,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/lib/background"
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 	"github.com/mesh-audit/mesh-audit/internal/results/xdslist"
 )
@@ -48,6 +49,7 @@ func (s *Snapshot) objects(other *Snapshot, d *digester) ([]result.Object, error
 
 func (d *digester) cluster(s, base *Snapshot) {
 	d.istiods = map[Key]bool{}
+	d.credentials = s.Credentials
 	count := 0
 	for _, t := range s.Tables() {
 		for range t.All() {
@@ -68,7 +70,7 @@ func (d *digester) cluster(s, base *Snapshot) {
 			continue
 		}
 		digested = append(digested, background.Start(func() *digester {
-			part := &digester{contents: d.contents, istiods: d.istiods, omitsDigests: shared}
+			part := &digester{contents: d.contents, istiods: d.istiods, credentials: d.credentials, omitsDigests: shared}
 			t.digest(part)
 			return part
 		}))
@@ -108,6 +110,7 @@ type digester struct {
 	known        []result.Object // of the other mesh; see ObjectsSince
 	omitsShared  bool            // see ObjectsBefore
 	omitsDigests bool
+	credentials  *credential.Known
 }
 
 // row adds a row of any table.
@@ -195,9 +198,16 @@ func (d *digester) add(meta *Meta, row any) (encoded json.RawMessage) {
 		return nil
 	}
 	encoded = d.encode(meta, row)
-	sum := sha256.Sum256(encoded)
-	d.last().Digest = hex.EncodeToString(sum[:8])
+	d.last().Digest = digestOf(encoded)
+	if unmasked := d.credentials.RevealJSON(encoded); unmasked != nil {
+		d.last().UnmaskedDigest = digestOf(unmasked)
+	}
 	return encoded
+}
+
+func digestOf(encoded []byte) string {
+	sum := sha256.Sum256(encoded)
+	return hex.EncodeToString(sum[:8])
 }
 
 func (d *digester) encode(meta *Meta, row any) json.RawMessage {

@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 )
 
 // Meta is what the model keeps of every object's metadata.
@@ -164,6 +165,9 @@ type Snapshot struct {
 	Elsewhere map[Key]bool `json:"-"`
 	// Overrides that the user gave on the command line.
 	Overrides Overrides
+
+	// Credentials is what is known about the masked values. It is nil if there are none.
+	Credentials *credential.Known `json:"-"`
 
 	// Remotes are the other clusters of the mesh, sorted by name. All other fields describe the local cluster.
 	Remotes []Remote `json:"-"`

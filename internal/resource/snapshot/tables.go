@@ -131,6 +131,7 @@ func (t table[T, P]) Merge(added Table, gone func(*Meta) bool) {
 // all. It shares with the mesh what it does not change.
 func (s *Snapshot) With(has func(*Meta) bool, other *Snapshot) *Snapshot {
 	out := *s
+	out.Credentials = s.Credentials.With(other.Credentials)
 	from := other.Tables()
 	for i, t := range out.Tables() {
 		t.Merge(from[i].only(has), has)

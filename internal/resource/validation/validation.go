@@ -4,6 +4,7 @@ package validation
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"reflect"
@@ -19,6 +20,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	gw "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 )
 
 // Problem is one thing that Istio refuses.
@@ -93,7 +96,21 @@ func Object(obj runtime.Object) []Problem {
 	if _, policy := obj.(*securityv1.AuthorizationPolicy); !policy && c.annotations[dryRun] != "" {
 		c.refuse(field("metadata").key("annotations").key(dryRun), "the istio.io/dry-run annotation is allowed only on an AuthorizationPolicy")
 	}
+	maskCredentials(c.problems, obj)
 	return c.problems
+}
+
+// maskCredentials masks the values that the messages quote. A rejected object never reaches a snapshot, which would mask it.
+func maskCredentials(problems []Problem, obj runtime.Object) {
+	if len(problems) == 0 {
+		return
+	}
+	text, _ := json.Marshal(obj) // without it, only URLs are masked
+	var m credential.Masker
+	m.JSON(text)
+	for i := range problems {
+		problems[i].Text = m.Scrub(problems[i].Text)
+	}
 }
 
 // checker collects problems of one object, or of the mesh config.

@@ -8,6 +8,8 @@ import (
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
+
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 )
 
 // memo holds results that many requests need. The proxies of an Analyzer share one.
@@ -19,6 +21,9 @@ type memo struct {
 	methodTests  *[]*routev3.HeaderMatcher      // nil except during WatchMethod
 	harmless     map[[2]*anypb.Any]filterEffect // by filter and route configuration
 	versionReads int
+
+	credentials, lastCredentials *credential.Known // see UseCredentials
+	maskedMatches                map[maskedMatch]verdict
 }
 
 // maxMemoEntries limits the size of each map of a memo.

@@ -8,6 +8,8 @@ import (
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
+
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 )
 
 // verdict is whether a matcher holds; maybe: it depends on what is not known.
@@ -69,6 +71,9 @@ func (p *Proxy) compile(text string) *regexp.Regexp {
 
 // full matches whole strings, as all of Envoy's matchers do.
 func (p *Proxy) full(text, s string) verdict {
+	if v, isMasked := p.masked(credential.Regex, text, s); isMasked && p.compile(text) != nil {
+		return v
+	}
 	key := [2]string{text, s}
 	v, known := p.memo.matches[key]
 	if !known {
@@ -83,6 +88,9 @@ func (p *Proxy) full(text, s string) verdict {
 
 // text matches a string (Envoy source/common/common/matchers.cc).
 func (p *Proxy) text(m *matcherv3.StringMatcher, s string) verdict {
+	if v, isMasked := p.maskedText(m, s); isMasked {
+		return v
+	}
 	lower := func(s string) string { return s }
 	if m.GetIgnoreCase() {
 		lower = strings.ToLower
@@ -156,13 +164,13 @@ func (p *Proxy) headerValue(m *routev3.HeaderMatcher, value string) verdict {
 		n, err := strconv.ParseInt(value, 10, 64)
 		return is(err == nil && n >= m.RangeMatch.GetStart() && n < m.RangeMatch.GetEnd())
 	case *routev3.HeaderMatcher_ExactMatch:
-		return is(m.ExactMatch == "" || value == m.ExactMatch)
+		return max(is(m.ExactMatch == ""), p.literal(credential.Exact, m.ExactMatch, value))
 	case *routev3.HeaderMatcher_PrefixMatch:
-		return is(strings.HasPrefix(value, m.PrefixMatch))
+		return p.literal(credential.Prefix, m.PrefixMatch, value)
 	case *routev3.HeaderMatcher_SuffixMatch:
-		return is(strings.HasSuffix(value, m.SuffixMatch))
+		return p.literal(credential.Suffix, m.SuffixMatch, value)
 	case *routev3.HeaderMatcher_ContainsMatch:
-		return is(strings.Contains(value, m.ContainsMatch))
+		return p.literal(credential.Contains, m.ContainsMatch, value)
 	case *routev3.HeaderMatcher_SafeRegexMatch:
 		return p.full(m.SafeRegexMatch.GetRegex(), value)
 	}

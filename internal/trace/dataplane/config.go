@@ -190,6 +190,7 @@ func (n *Network) NewEnvoy(proxy *mesh.Proxy, m calls.Messages) *calls.Proxy {
 }
 
 func (n *Network) loadEnvoy(proxy *mesh.Proxy, m calls.Messages, rejections func() []*Rejection) *calls.Proxy {
+	n.Analyzer.UseCredentials(n.credentials)
 	config := n.Analyzer.Load(m)
 	config.Version = EnvoyVersion(proxy)
 	config.Deserted = func(cluster string) bool { return n.lacksEndpoints(proxy, cluster) }

@@ -7,6 +7,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 	"github.com/mesh-audit/mesh-audit/internal/resource/edits"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
@@ -39,6 +40,7 @@ type Network struct {
 
 	ztunnelDaemonSets func() []*snapshot.Workload
 	secretShares      func() []secretShare
+	credentials       *credential.Known // of all clusters
 
 	cluster  string     // empty for the local cluster
 	clusters []*Network // in the order of Mesh.Clusters; see clusters.go
@@ -66,6 +68,7 @@ func FromAudit(m *mesh.Mesh, audit *result.Audit) *Network {
 		ztunnels:   map[*mesh.View]*ztunnelState{},
 		rejections: rejectionCache{byConfig: map[*calls.Proxy]func() []*Rejection{}, risks: map[*mesh.View]Risk{}},
 	}
+	n.credentials = m.Snapshot.AllCredentials()
 	n.clusterUses = map[clusterUse]bool{}
 	n.pickerCalls = map[pickerCall]*Path{}
 	n.Callouts = sync.OnceValue(func() Callouts { return NewCallouts(m) })

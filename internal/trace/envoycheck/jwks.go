@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
+
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 )
 
 // isPlaceholderJWKS reports whether a key set stands for keys that istiod would fetch. Placeholders are not JSON, or are padded.
@@ -63,7 +65,7 @@ func usableKey(value any) bool {
 			}
 		}
 	case "oct":
-		return allows("HS") && len(decoded("k")) > 0
+		return allows("HS") && (len(decoded("k")) > 0 || credential.HasMask(text("k")))
 	case "OKP":
 		return allows("EdDSA") && text("crv") == "Ed25519" && len(decoded("x")) == 32
 	}

@@ -29,6 +29,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 )
 
 // baseBootstrap has what istiod's resources expect of a proxy's bootstrap configuration. Validation opens no connections.
@@ -211,11 +213,22 @@ func useLocalValues(m proto.Message) {
 		if m.GetPath() != "" {
 			m.Path = os.DevNull
 		}
+	case *tlsv3.CommonTlsContext:
+		if slices.ContainsFunc(m.GetTlsCertificates(), hasMaskedKey) {
+			m.TlsCertificates, m.TlsCertificateSdsSecretConfigs = nil, []*tlsv3.SdsSecretConfig{{Name: "certificate"}}
+		}
 	case *jwtv3.JwtProvider:
-		if keys := m.GetLocalJwks(); keys.GetInlineString() != "" && isPlaceholderJWKS(keys.GetInlineString()) {
+		keys := m.GetLocalJwks()
+		text := keys.GetInlineString()
+		hasShortMask := credential.HasMask(text) && strings.Contains(text, "~") // which is not base64
+		if text != "" && isPlaceholderJWKS(text) || hasShortMask {
 			keys.Specifier = &corev3.DataSource_InlineString{InlineString: `{"keys":[{"kty":"oct","k":"a2V5"}]}`}
 		}
 	}
+}
+
+func hasMaskedKey(c *tlsv3.TlsCertificate) bool {
+	return credential.HasMask(c.GetPrivateKey().GetInlineString() + string(c.GetPrivateKey().GetInlineBytes()))
 }
 
 // useStaticSecret makes Envoy build a TLS context immediately, instead of waiting for a secret.

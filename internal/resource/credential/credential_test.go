@@ -1,0 +1,210 @@
+package credential_test
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"net/url"
+	"regexp"
+	"strings"
+	"testing"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
+)
+
+func toJSON(t *testing.T, text string) []byte {
+	t.Helper()
+	out, err := yaml.YAMLToJSON([]byte(text))
+	if err != nil {
+		t.Fatal(text, err)
+	}
+	return out
+}
+
+const claims = "eyJhbGciOiJIUzI1NiJ9.eyJpc3MiOiJhIn0."
+
+func TestCredentialsAreMasked(t *testing.T) {
+	for _, spec := range []string{
+		`set: {Authorization: Bearer HIDE-me}`,
+		`set: {x-forwarded: Bearer HIDE-me1}`,
+		`set: {x-secret-header: HIDEme}`,
+		`set: {x-vendor: sk_live_HIDEabcdefghijk}`,
+		`set: {x-auth: HIDE-me-1}`,
+		`set: {cookie: "theme=dark; JSESSIONID=HIDEme"}`,
+		`set: {authorization: "Bearer ` + claims + `HIDE-signature-of-the-token"}`,
+		`headers: {x-api-key: {regex: "^(HIDE-one|HIDE-two)[0-9]{2}$"}}`,
+		`when: [{key: "request.headers[X-Api-Key]", notValues: ["*HIDE-me", "HIDE-too*"]}]`,
+		`url: "oci://HIDE-token-1@registry.example/a@sha256:abc"`,
+		`url: "https://a:HIDE@me%21now@files.example/a?X-Amz-Signature=HIDE0123"`,
+		`url: "ci:HIDE-me@registry.example:5000/a"`,
+		`url: "https://ci:HIDEme/HIDEtoo@files.example/a"`,
+		`pluginConfig: {auth: {clients: [{name: a, pass: HIDE-me-1}]}}`,
+		`pluginConfig: {api_keys: {HIDE9f8e7d6c5b4a3210: alice}}`,
+		`pluginConfig: {db: "app:HIDEme@tcp(db:3306)/app"}`,
+		`configuration: {value: "{\"password\": \"HIDEme\", \"keys\": [\"HIDE-me-1\"]}"}`,
+		`configuration: {value: "mode: strict\npassword: HIDEme\n"}`,
+		`credentials: [{key: HIDEme, client: a}]`,
+		`users: {inline_string: "alice:{SHA}HIDEBhgMGBNOBHBKWFFBj4dGyQQ="}`,
+		`private_key: {inline_string: "-----BEGIN PRIVATE KEY-----\nHIDEme\nHIDEtoo\n-----END PRIVATE KEY-----\n"}`,
+		`header: {name: x-token, string_match: {safe_regex: {regex: HIDE-me.*}}}`,
+		`inline_code: "function f(h) return h:get('x-key') == 'HIDE-me-1' or 'HIDE9f8e7d6c5b4a3210' end"`,
+		`expression: "request.headers['x-api-key'] != 'HIDEme'"`,
+	} {
+		var m credential.Masker
+		text := toJSON(t, spec)
+		masked := m.JSON(text)
+		if masked == nil || strings.Contains(string(masked), "HIDE") {
+			t.Errorf("%s became %s", text, masked)
+		}
+		if again := new(credential.Masker).JSON(masked); again != nil {
+			t.Errorf("%s is masked again as %s", masked, again)
+		}
+		if revealed := m.Known().RevealJSON(masked); string(revealed) != string(text) {
+			t.Errorf("%s comes back as %s", text, revealed)
+		}
+	}
+}
+
+func TestOtherValuesStay(t *testing.T) {
+	for _, spec := range []string{
+		`set: {x-tier: standard-old, host: 4f9a1c7e2b8d4f9a1c7e.example.com, x-tenant-id: 123e4567-e89b-12d3-a456-426614174000}`,
+		`set: {authorization: "Bearer %REQ(x-token)%", x-token: "${TOKEN_OF_CART}", www-authenticate: 'Basic realm="shop"'}`,
+		`headers: {cookie: {regex: "^(.*?;)?(user=jason|canary=always)(;.*)?$"}, authorization: {prefix: "Bearer "}}`,
+		`when: [{key: "request.auth.claims[token_use]", values: [access]}, {key: source.principal, values: [a/ns/b/sa/4f9a1c7e2b8d4f9a]}]`,
+		`selector: {matchLabels: {token: service1}}`,
+		`jwtRules: [{jwksUri: "http://keys.auth:8080/a@b", fromHeaders: [{name: x-token, prefix: "Internal "}], fromCookies: [session_v2]}]`,
+		`jwks: '{"keys":[{"kty":"RSA","kid":"4f9a1c7e2b8d4f9a1c7e","n":"4f9a1c7e2b8d4f9a1c7e","e":"AQAB"}]}'`,
+		`{url: "http://files:8080?owner=a@example.com", imagePullSecret: registry-login}`,
+		`url: "registry.example:5000/plugins/audit@sha256:4f9a1c7e2b8d4f9a1c7e"`,
+		`url: "plugins/audit:release-1@sha256:4f9a1c7e2b8d4f9a1c7e"`,
+		`token_bucket: {max_tokens: "1000000", tokens_per_fill: 10, fill_interval: 0.001s}`,
+		`{token_endpoint: {cluster: oauth-server}, token_secret: {name: oauth-token}, descriptor_key: client_ip4}`,
+		`authorization_request: {allowed_headers: {patterns: [{exact: x-user-name}]}}`,
+		`pluginConfig: {auth: "outbound|8080||auth.shop.svc.cluster.local", token: auth.shop.svc.cluster.local, token_header: x-token}`,
+		`inline_code: "function f(h) local token = h:headers():get('x-token'); h:headers():remove('authorization') end"`,
+	} {
+		if masked := new(credential.Masker).JSON(toJSON(t, spec)); masked != nil {
+			t.Errorf("%s became %s", spec, masked)
+		}
+	}
+}
+
+func TestEncodedSizesStay(t *testing.T) {
+	var masked struct{ URL, Secret any }
+	const address, key = "https://ci:HIDE!me(now)@files.example/a", "\xff\xfeHIDE-me"
+	spec := fmt.Sprintf(`{url: %q, secret: {inline_bytes: %s}}`, address, base64.StdEncoding.EncodeToString([]byte(key)))
+	if err := json.Unmarshal(new(credential.Masker).JSON(toJSON(t, spec)), &masked); err != nil {
+		t.Fatal(err)
+	}
+	before, _ := url.Parse(address)
+	after, err := url.Parse(fmt.Sprint(masked.URL))
+	if err != nil || len(after.String()) != len(before.String()) || strings.Contains(after.String(), "HIDE") {
+		t.Errorf("%s became %s: %v", before, after, err)
+	}
+	secret, _ := masked.Secret.(map[string]any)
+	decoded, err := base64.StdEncoding.DecodeString(fmt.Sprint(secret["inline_bytes"]))
+	if err != nil || len(decoded) != len(key) || !credential.HasMask(string(decoded)) {
+		t.Errorf("the key became %q: %v", decoded, err)
+	}
+}
+
+// The expected results come from package strings and regexp, on the unmasked texts.
+func TestMaskedPatternsMatchAsBefore(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	pick := func(list ...string) string { return list[random.IntN(len(list))] }
+	newValue := func() string {
+		return pick("", "Bearer ") + pick("sk_live_", "sk_test_") + pick("alpha1", "alpha2", "beta") + pick("", "-0123456789")
+	}
+	for range 2000 {
+		value, other := newValue(), newValue()
+		cut := 1 + random.IntN(len(other))
+		p := []credential.Pattern{
+			{Kind: credential.Exact, Text: other}, {Kind: credential.Prefix, Text: other[:cut]}, {Kind: credential.Suffix, Text: other[cut-1:]},
+			{Kind: credential.Contains, Text: other[cut/2 : cut]},
+			{Kind: credential.Regex, Text: pick(other[:cut]+".*", other[:cut]+`[a-z0-9_]+`, "(?i)"+other, other+"?|"+newValue(), `\w+`)},
+		}[random.IntN(5)]
+		want := p.MatchesLiterally(value)
+		field := []string{"exact", "prefix", "suffix", "contains", "regex"}[p.Kind]
+		spec := toJSON(t, fmt.Sprintf(`{headers: {x-token: {%s: %q}}, set: {x-token: %q}}`, field, p.Text, value))
+		var m credential.Masker
+		var masked struct {
+			Headers map[string]map[string]string
+			Set     map[string]string
+		}
+		spec = m.JSON(spec)
+		if err := json.Unmarshal(spec, &masked); err != nil {
+			t.Fatal(err)
+		}
+		pattern := credential.Pattern{Kind: p.Kind, Text: masked.Headers["x-token"][field]}
+		stored := m.Known().MatchesIn([][]byte{spec}).Known()
+		for name, known := range map[string]*credential.Known{"manifests": m.Known(), "a snapshot": stored, "nothing": nil} {
+			for _, sent := range []string{value, masked.Set["x-token"]} {
+				got, isKnown := known.Match(pattern, sent)
+				mayBeUnknown := name == "nothing" && sent != value
+				if isKnown && got != want || !isKnown && !mayBeUnknown {
+					t.Fatalf("with %s, %v as %v matches %q as %q: %t, known: %t", name, p, pattern, value, sent, got, isKnown)
+				}
+			}
+		}
+	}
+}
+
+func TestStandIns(t *testing.T) {
+	for path, isPrivate := range map[string]bool{
+		"/users/jo.doe@example.com": true, "/users/jo%40example.com": true, "/a/9f8e7d6c5b4a3210": true, "/reset/482913": true,
+		"/a/123e4567-e89b-12d3-a456-426614174000": true, "/cart;jsessionid=ABCDEF": true, "/a/" + claims + "abc": true,
+		"/api/v1alpha1": false, "/shop.v2.Cart/GetUserProfileV2Request": false, "/orders/42": false, "/token/refresh": false,
+		"/oauth2/authorize": false,
+	} {
+		segments := strings.Split(path, "/")
+		if standIns := credential.StandIns(segments, len(segments)-1); (standIns != nil) != isPrivate {
+			t.Errorf("%s has the stand-ins %q", path, standIns)
+		}
+	}
+	const reported = "POST /users/REDACTED/orders"
+	if got := credential.AsReported("POST /users/jo@example.com/orders", reported); got != reported {
+		t.Error(got)
+	}
+}
+
+// FuzzJSON checks that a value keeps its length, and that a regular expression stays valid.
+func FuzzJSON(f *testing.F) {
+	f.Add(`Bearer (abcdef|ghijkl+)\d{2}[]a-z]`)
+	f.Add("https://a:passw0rd!@b/c?key=abcdef12 {\"token\": \"abcdef\"}")
+	f.Fuzz(func(t *testing.T, value string) {
+		type fields struct{ Regex, Exact string }
+		spec, _ := json.Marshal(map[string]fields{"token": {value, value}})
+		var before, after map[string]fields
+		masked := new(credential.Masker).JSON(spec)
+		if masked == nil {
+			return
+		}
+		if json.Unmarshal(spec, &before) != nil || json.Unmarshal(masked, &after) != nil {
+			t.Fatalf("%s became %s", spec, masked)
+		}
+		was, is := before["token"], after["token"]
+		_, errBefore := regexp.Compile(was.Regex)
+		_, errAfter := regexp.Compile(is.Regex)
+		if len(was.Exact) != len(is.Exact) || len(was.Regex) != len(is.Regex) || errBefore == nil && errAfter != nil {
+			t.Errorf("%q became %q", was, is)
+		}
+	})
+}
+
+func TestMeshConfiguration(t *testing.T) {
+	const config = `defaultConfig: {proxyMetadata: {ISTIO_META_API_TOKEN: HIDEme, ISTIO_META_CLUSTER_ID: 4f9a1c7e2b8d4f9a1c7e}}
+extensionProviders:
+- envoyExtAuthzHttp:
+    includeAdditionalHeadersInCheck:
+      x-tier: standard
+      Authorization: "Bearer HIDE-too"
+    service: authz.auth.svc.cluster.local
+`
+	masked := new(credential.Masker).Variable("", config)
+	if strings.Contains(masked, "HIDE") || len(masked) != len(config) || strings.Count(masked, "~") != 2 {
+		t.Error(masked)
+	}
+}

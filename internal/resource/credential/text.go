@@ -1,0 +1,112 @@
+package credential
+
+import (
+	"encoding/json"
+	"regexp"
+	"strings"
+)
+
+var (
+	// These match a name and its literal, in forms such as `name = "…"`, `get("name") == "…"` and `add("name", "…")`.
+	quotedAssignments = []*regexp.Regexp{
+		regexp.MustCompile(`([A-Za-z_][\w.-]*)["'\])]*\s*(?:[=~!]=|[=:,])\s*"((?:[^"\\\n]|\\.){6,})`),
+		regexp.MustCompile(`([A-Za-z_][\w.-]*)["'\])]*\s*(?:[=~!]=|[=:,])\s*'((?:[^'\\\n]|\\.){6,})`),
+	}
+	bareAssignment = regexp.MustCompile(`([A-Za-z_][\w.-]*)(?:=|: +)((?:(?i:bearer|basic) )?[^\s"',;&{}\[\]=][^\s"',;&{}\[\]]*)`)
+	stringLiteral  = regexp.MustCompile(`["']([\w+/=.~-]{16,})["']`)
+	// markedSecret matches what follows an authentication scheme, or the user in an htpasswd file.
+	markedSecret = regexp.MustCompile(`(?:\b(?:[Bb]earer|Basic) |:\{SHA\})([\w+/=.~-]+)`)
+	dsnPassword  = regexp.MustCompile(`^[\w.-]+:([^\s"']+)@tcp\(`)
+	privateKey   = regexp.MustCompile(`(?s)-----BEGIN [A-Z ]*PRIVATE KEY-----(.*?)-----END`)
+
+	metadataVariable = regexp.MustCompile(`(ISTIO_META_\w+)["']?: *["']?([^"',}\n]+)`)
+	// authorizerHeaders matches the headers that a mesh configuration adds to authorization checks, in YAML's flow or block style.
+	// A block ends at the next key with a capital letter inside a word, which is a field instead of a header.
+	authorizerHeaders = regexp.MustCompile(`includeAdditionalHeadersInCheck"?:` +
+		`(\s*\{[^}]*\}|(?:\r?\n +["']?(?:[A-Za-z][a-z0-9]*|\w+-[\w-]+)["']?: .*)+)`)
+	yamlEntry = regexp.MustCompile(`([\w-]+)["']?: *["']?([^"',}\r\n]+)`)
+)
+
+// text masks the credentials in a string that can be a script, a document or a URL.
+func (m *Masker) text(text string, isOpaque bool) string {
+	if !strings.ContainsAny(text, ":= \n") {
+		return text
+	}
+	isJSON := strings.ContainsAny(text, "{[") && json.Valid([]byte(text))
+	isScript := !isJSON && (strings.Contains(text, "function") || strings.Contains(text, "local "))
+	text = m.urls(text, isOpaque || isScript)
+	if isJSON {
+		return m.embeddedJSON(text)
+	}
+	text = replaceGroups(privateKey, text, func(groups []string) string { return m.value(groups[1], certain) })
+	text = replaceGroups(dsnPassword, text, func(groups []string) string { return m.mask(groups[1]) })
+	text = replaceGroups(markedSecret, text, func(groups []string) string { return m.word(groups[1], possible) })
+	assigned := func(groups []string) string {
+		if l := levelOf(groups[1]); l > unnamed {
+			return m.value(groups[2], l)
+		}
+		return groups[2]
+	}
+	for _, pattern := range quotedAssignments {
+		text = replaceGroups(pattern, text, assigned)
+	}
+	if !isScript { // in a script, an unquoted value is code
+		return replaceGroups(bareAssignment, m.query(text), assigned)
+	}
+	return replaceGroups(stringLiteral, m.query(text), func(groups []string) string {
+		if strings.HasPrefix(groups[1], "/") {
+			return m.segments(groups[1])
+		}
+		return m.word(groups[1], unnamed)
+	})
+}
+
+// embeddedJSON masks a document without changing its layout.
+func (m *Masker) embeddedJSON(text string) string {
+	tree, _ := decode([]byte(text)) // it is valid
+	inner := Masker{Keep: m.Keep}
+	inner.node(tree, place{level: unnamed, isOpaque: true})
+	for _, mask := range longestFirst(inner.values) {
+		secret := inner.values[mask]
+		// A secret such as "password" can also be a key, which a colon follows.
+		occurrence := regexp.MustCompile(regexp.QuoteMeta(secret) + `("\s*:)?`)
+		text = occurrence.ReplaceAllStringFunc(text, func(match string) string {
+			if match != secret && isPlainWord(secret) {
+				return match
+			}
+			return m.record(mask, secret) + match[len(secret):]
+		})
+	}
+	return text
+}
+
+// Variable masks the value of a proxy's environment variable. The value can also be a proxy or mesh configuration.
+func (m *Masker) Variable(name, value string) string {
+	if strings.HasPrefix(name, "ISTIO_META_") {
+		return m.metadata(name, value)
+	}
+	byName := func(groups []string) string { return m.metadata(groups[1], groups[2]) }
+	if strings.Contains(value, "ISTIO_META_") {
+		value = replaceGroups(metadataVariable, value, byName)
+	}
+	if strings.Contains(value, "includeAdditionalHeadersInCheck") {
+		value = replaceGroups(authorizerHeaders, value, func(groups []string) string { return replaceGroups(yamlEntry, groups[1], byName) })
+	}
+	return value
+}
+
+// metadata goes only by the name, because a proxy's metadata has generated names that decide its configuration.
+func (m *Masker) metadata(name, value string) string {
+	l, isCached := m.levels[name]
+	if !isCached {
+		if m.levels == nil {
+			m.levels = map[string]level{}
+		}
+		l = levelOf(name)
+		m.levels[name] = l
+	}
+	if l > unnamed {
+		return m.value(value, l)
+	}
+	return value
+}

@@ -1,0 +1,228 @@
+package credential
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/base64"
+	"encoding/json"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+// The tables have field names in lowercase and without underscores, because Envoy accepts two spellings.
+var (
+	// valueFields contain the value of the enclosing field, and say how it is matched.
+	valueFields = map[string]Kind{
+		"value": Exact, "values": wildcard, "notvalues": wildcard, "headervalue": Exact, "rawvalue": Exact, "defaultvalue": Exact,
+		"literal": Exact, "inlinestring": Exact, "inlinebytes": Exact, "stringmatch": Exact, "exact": Exact, "exactmatch": Exact,
+		"prefix": Prefix, "prefixmatch": Prefix, "suffix": Suffix, "suffixmatch": Suffix, "contains": Contains, "containsmatch": Contains,
+		"regex": Regex, "saferegex": Regex, "saferegexmatch": Regex,
+	}
+	// headerMaps have the names of headers, parameters, tags or variables as keys.
+	headerMaps = strings.Fields(`headers withoutheaders queryparams set add customtags tagoverrides environmentvariables`)
+	// identifierFields select resources, so a mask would change the mesh.
+	identifierFields = strings.Fields(`labels matchlabels sourcelabels selector workloadselector annotations hosts gateways hostnames`)
+	// privateKeyFields are the secret members of a JSON Web Key (RFC 7518, section 6).
+	privateKeyFields = strings.Fields(`k d p q dp dq qi`)
+
+	conditionKey = regexp.MustCompile(`^(request\.headers|request\.auth\.claims|experimental\.).*\[([^\]]+)\]$`)
+	quantity     = regexp.MustCompile(`^[\d.]+s?$`)
+	base64URL    = regexp.MustCompile(`^([\w-]+)=*$`)
+)
+
+// place is what the enclosing fields say about a value.
+type place struct {
+	level level
+	// name is set for the value of a header, parameter or claim.
+	name string
+	kind Kind
+	// isOpaque marks the settings of a plugin. The analysis does not read them, so a doubtful value is masked.
+	isOpaque bool
+	// parent is the enclosing field, as the tables spell it.
+	parent string
+}
+
+// JSON masks a resource or its spec. It returns nil if nothing changes.
+func (m *Masker) JSON(text []byte) []byte {
+	tree, err := decode(text)
+	if err != nil {
+		return nil
+	}
+	before := m.edits
+	tree = m.node(tree, place{})
+	if m.edits == before {
+		return nil
+	}
+	masked, _ := json.Marshal(tree) // it came from JSON
+	return masked
+}
+
+// MightBeIn is a fast test for a header or parameter. If it is false, JSON leaves the value as it is.
+func MightBeIn(name, value string) bool {
+	return len(value) >= minLength && (len(value) >= minRandom || strings.ContainsAny(value, ":= ") || headerLevel(name) > unnamed)
+}
+
+func decode(text []byte) (tree any, err error) {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	err = decoder.Decode(&tree)
+	return tree, err
+}
+
+func (m *Masker) node(value any, at place) any {
+	switch v := value.(type) {
+	case string:
+		return m.leaf(v, at)
+	case []any:
+		for i := range v {
+			v[i] = m.node(v[i], at)
+		}
+	case map[string]any:
+		m.object(v, at)
+	}
+	return value
+}
+
+func (m *Masker) object(fields map[string]any, at place) {
+	if fields["kty"] != nil {
+		m.webKey(fields)
+		return
+	}
+	pair, isPair := pairOf(fields, at)
+	for _, field := range slices.Collect(maps.Keys(fields)) {
+		inner := at.child(field)
+		kind, isValue := valueFields[inner.parent]
+		switch {
+		case slices.Contains(identifierFields, inner.parent) && !at.isOpaque:
+			continue
+		case isPair && (field == "key" || field == "name"):
+			inner.level = public
+		case isPair && isValue && inner.parent != "prefix": // next to a name, that is the prefix of a JWT
+			inner.level, inner.name, inner.kind = pair.level, pair.name, cmp.Or(pair.kind, kind)
+		}
+		value := m.node(fields[field], inner)
+		if at.isOpaque && at.level.covers(field) && isRandom(field) { // a table of keys
+			delete(fields, field)
+			field = m.mask(field)
+		}
+		fields[field] = value
+	}
+}
+
+// child returns the place of a field.
+func (at place) child(field string) place {
+	spelling := strings.ToLower(strings.ReplaceAll(field, "_", ""))
+	inner := place{parent: spelling, isOpaque: at.isOpaque || spelling == "pluginconfig" || spelling == "configuration"}
+	kind, isValue := valueFields[spelling]
+	own := levelOf(field)
+	switch {
+	case at.parent == "metadata", at.parent == "environmentvariables" && strings.HasPrefix(field, "ISTIO_META_"):
+		if own > unnamed { // as in Masker.metadata
+			inner.level = own
+		}
+	case slices.Contains(headerMaps, at.parent) && at.name == "" && !isValue && !isHeaderField(spelling):
+		inner.level, inner.name = headerLevel(field), field
+	case isValue, at.parent == "credentials" && field == "key", at.name != "" && (field == "header" || field == "environment"):
+		inner.level, inner.name, inner.kind = at.level, at.name, kind
+	case inner.isOpaque && own != public:
+		inner.level = max(own, at.level)
+	case own == certain:
+		inner.level = certain
+	}
+	return inner
+}
+
+// isHeaderField recognizes the structure around header values, where a field such as "headers" is not a map by name.
+func isHeaderField(field string) bool {
+	return slices.Contains([]string{"request", "response", "key", "name", "header", "type", "appendaction"}, field)
+}
+
+// pairOf returns the place of the value in an object such as {name: authorization, value: …}.
+func pairOf(fields map[string]any, at place) (pair place, isPair bool) {
+	for _, field := range []string{"key", "name", "headerName", "header_name"} {
+		if name, isText := fields[field].(string); isText && pair.name == "" {
+			pair.name = name
+		}
+	}
+	for field, value := range fields {
+		_, isValue := valueFields[strings.ToLower(strings.ReplaceAll(field, "_", ""))]
+		isPair = isPair || isValue && value != nil && pair.name != ""
+	}
+	if !isPair {
+		return pair, false
+	}
+	if fields["type"] == "RegularExpression" {
+		pair.kind = Regex
+	}
+	condition := conditionKey.FindStringSubmatch(pair.name)
+	if condition != nil {
+		pair.name = condition[2]
+	}
+	pair.level = headerLevel(pair.name)
+	isHeaderCondition := condition != nil && condition[1] == "request.headers"
+	switch {
+	case at.isOpaque:
+		pair.level = max(pair.level, at.level)
+	case at.parent == "when" && !isHeaderCondition && (condition == nil || pair.level == unnamed):
+		pair.level = public // an identity or address
+	}
+	return pair, true
+}
+
+func (m *Masker) webKey(fields map[string]any) {
+	for _, name := range privateKeyFields {
+		if text, isText := fields[name].(string); isText {
+			fields[name] = replaceGroups(base64URL, text, func(groups []string) string { return m.mask(groups[1]) })
+		}
+	}
+}
+
+func (m *Masker) leaf(text string, at place) string {
+	if slices.Contains([]string{"inlinebytes", "rawvalue", "bytes"}, at.parent) {
+		return m.encoded(text, at)
+	}
+	isSetting := at.name == "" && !at.isOpaque
+	switch {
+	case at.kind == Regex:
+		text = m.regex(text, at.level)
+	case at.kind == wildcard:
+		text = m.wildcard(text, at.level)
+	case isSetting && quantity.MatchString(text): // Envoy accepts max_tokens as a string
+	case at.parent == "url" && !strings.Contains(text, "://") && strings.Contains(text, "/"): // a WasmPlugin's URL needs no scheme
+		text = strings.TrimPrefix(m.urls("://"+text, at.isOpaque), "://")
+	default:
+		text = m.text(text, at.isOpaque)
+		isDocument := strings.Contains(text, "\n") && at.name == "" && (at.level < certain || HasMask(text))
+		if at.level > public && !isDocument {
+			text = m.value(text, at.level)
+		}
+		if at.isOpaque && strings.HasPrefix(text, "/") {
+			text = m.segments(text)
+		}
+	}
+	m.uses.add(at.name, Pattern{at.kind, text})
+	return text
+}
+
+// encoded masks bytes, which JSON has in base64.
+func (m *Masker) encoded(text string, at place) string {
+	decoded, err := base64.StdEncoding.DecodeString(text)
+	if err != nil {
+		return text
+	}
+	plain := string(decoded)
+	masked := plain
+	if utf8.Valid(decoded) {
+		at.parent = ""
+		masked = m.leaf(plain, at)
+	} else if at.level == certain && m.canMask(plain) {
+		masked = maskOf(plain, len(plain))
+	}
+	if masked == plain {
+		return text
+	}
+	return m.record(base64.StdEncoding.EncodeToString([]byte(masked)), text)
+}
