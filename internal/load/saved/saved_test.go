@@ -85,7 +85,7 @@ func (f *filler) fill(v reflect.Value, path string) {
 		return // deliberately not saved
 	}
 	onlyForFiles := []string{"mesh.Diagnostics.Problem", "mesh.Diagnostics.NextStep", "mesh.Diagnostics.SuppliedByCluster"}
-	if slices.Contains(onlyForFiles, path) { // only init and a comparison of files use them
+	if slices.Contains(onlyForFiles, path) || path == "mesh.Diagnostics.Undeployed" { // only init and a comparison of files use them
 		return
 	}
 	if strings.HasSuffix(path, ".Gaps.Digest") || strings.HasSuffix(path, ".Gaps.Facts") { // only a comparison uses them
