@@ -207,6 +207,7 @@ func (r *replay) logs(today int) func(http.ResponseWriter, *http.Request, int) b
 			if !strings.Contains(request.URL.Path, strings.Replace(w.name, "/", "/pods/", 1)+"-") {
 				continue
 			}
+			fmt.Fprintln(out, time.Now().Add(-26*time.Hour).UTC().Format(time.RFC3339), "Envoy proxy is ready")
 			for day := max(today-1, w.from); day <= today; day++ {
 				at := time.Now().Add(time.Duration(day-today)*timeline.Day - time.Hour).UTC().Format(time.RFC3339)
 				for address, bytesBack := range r.addressesOf(w, day) {

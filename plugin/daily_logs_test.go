@@ -63,7 +63,9 @@ func TestLogLinesThatExplainTheBlackHole(t *testing.T) {
 		{between(2, 2), short, []string{passed + syslog, blocked + syslog, blocked + cacheData}, 3, "INCOMPLETE"},
 		{between(2, 2), short, []string{passed + syslog, blocked + database}, 1, "MISSING HOSTS"},
 		{between(2, 2), long, []string{passed + syslog, blocked + syslog, blocked + cacheData}, 0, "acknowledged"},
-		{never, short, []string{passed + syslog}, 0, "cannot be watched"},
+		{never, short, []string{passed + syslog}, 3, "less than a day"},
+		{never, short, []string{passed + cacheData}, 3, "INCOMPLETE"},
+		{never, short, []string{passed + database}, 1, "MISSING HOSTS"},
 		{never, long, []string{passed + syslog}, 0, "OK:"},
 	} {
 		r.blackHole = c.blackHole

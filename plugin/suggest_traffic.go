@@ -28,6 +28,7 @@ func (f *suggestFlags) readTraffic(g *global) (*traffic.Seen, error) {
 	}
 	f.traffic.allowIncomplete = f.Force
 	f.traffic.withActivity = true
+	f.traffic.withGrowth = f.saveTraffic != "" || f.update != "" && !f.AddOnly
 	seen, err := f.traffic.readFlags(g)
 	f.StaleDays = f.traffic.staleDays
 	f.observed = seen.Workloads() // before the environment's saved traffic is added, which would always fit it

@@ -26,6 +26,7 @@ type trafficFlags struct {
 	server          prometheusFlags
 	allowIncomplete bool
 	withActivity    bool               // see prometheus.TrafficOptions
+	withGrowth      bool               // likewise
 	saved           *savedtraffic.File // likewise
 
 	export     *savedtraffic.File // the server's data as a traffic file; set by read
@@ -100,7 +101,7 @@ func (f *trafficFlags) readFlags(g *global) (*traffic.Seen, error) {
 	err = f.server.use(g, prometheus.TrafficMetrics, func(ctx context.Context, client *prometheus.Client) error {
 		defer gctuning.LimitGrowth()()
 		bar := g.newProgress()
-		options := prometheus.TrafficOptions{AllowIncomplete: f.allowIncomplete, Activity: f.withActivity, Saved: f.saved}
+		options := prometheus.TrafficOptions{AllowIncomplete: f.allowIncomplete, Activity: f.withActivity, Growth: f.withGrowth, Saved: f.saved}
 		options.Progress = func(days, pairs int) {
 			bar.printf("reading traffic: %d of %d days, %d series", days, prometheus.TrafficDays, pairs)
 		}

@@ -71,7 +71,8 @@ func (h failureHistory) isWeeklyFrom(day int) bool {
 	for later := day; later < len(h); later++ {
 		first := day - daysPerWeek + (later-day)%daysPerWeek
 		failedFirst := first >= 0 && h[first] == failedDay && (first > 0 || later > daysPerWeek && h[daysPerWeek] == failedDay)
-		wasSkipped := failedFirst && h[later] == clearDay
+		failedInsteadOfFirst := first < 0 && h[first+daysPerWeek] == failedDay // the data has less than a week before the day
+		wasSkipped := (failedFirst || failedInsteadOfFirst) && h[later] == clearDay
 		isAdded := !failedFirst && h[later] == failedDay && later >= runStart
 		if wasSkipped || isAdded {
 			return false

@@ -196,9 +196,21 @@ func (dc *dailyCheck) usableLogs(c *client, observed []dependency.Observation) (
 		return true
 	})
 	isCompleteLog := func(o dependency.Observation) bool {
-		return namesDestination(o) && (problem == "" || o.Source.File != proxyLogsName)
+		if o.Source.File == proxyLogsName {
+			return namesDestination(o) && problem == ""
+		}
+		return namesDestination(o) && dc.hasDayOfLogs(c)
 	}
 	return usable, !hasUnreadableLines && slices.ContainsFunc(usable, isCompleteLog)
+}
+
+// hasDayOfLogs reports whether the log files cover a day for a client. The lines of kubectl logs --since=24h span slightly less.
+func (dc *dailyCheck) hasDayOfLogs(c *client) bool {
+	return dc.dependencies.Coverage().LoggedPeriod(c.samples[0], proxyLogsName) >= timeline.Day-time.Hour
+}
+
+func isFromLogFile(o dependency.Observation) bool {
+	return namesDestination(o) && o.Source.File != proxyLogsName
 }
 
 func isUnreadableLine(o dependency.Observation) bool { return o.Logged && o.Host == unknownHost }

@@ -154,7 +154,7 @@ func (dc *dailyCheck) findSigns(all []*target) {
 			}
 			_, ignoresUnknown := t.acknowledgment(c, finder.currentUnknown())
 			isReported := c.coverage.Status <= traffic.Observed && !c.isStale()
-			hasData = hasData || isLogged || isReported
+			hasData = hasData || isLogged || isReported || slices.ContainsFunc(observed, isFromLogFile)
 			switch {
 			case isLogged:
 			case c.coverage.Status == traffic.Disabled && !c.coverage.DisabledBy.Logs:
@@ -261,16 +261,19 @@ func (s *signFinder) checkPassthrough(t *target, c *client, observed []dependenc
 		}
 		state, age := s.stateOf(t, c, o)
 		witnesses := observed
-		if o.BlackHole {
-			witnesses = s.blackHoleLines(t, c, observed, isLogged)
+		if o.BlackHole { // passthrough lines belong to another series
+			witnesses = slices.DeleteFunc(slices.Clone(witnesses), func(line dependency.Observation) bool { return !line.LoggedBlackHole })
+		}
+		isPartial := !isLogged && slices.ContainsFunc(witnesses, namesDestination)
+		if isPartial && (o.BlackHole || state == failing) {
+			witnesses = s.linesOfOutages(t, c, witnesses)
 		}
 		if state == failing {
 			isOtherLine := func(line dependency.Observation) bool { return !isCurrentFailure(line) }
 			witnesses = slices.DeleteFunc(slices.Clone(witnesses), isOtherLine)
 		}
 		if isExplained(c, o, age, witnesses) {
-			hasPartialLog := !isLogged && slices.ContainsFunc(witnesses, namesDestination)
-			if hasPartialLog && state != dormant && state != ended {
+			if isPartial && state != dormant && state != ended {
 				reason = UsualPassthrough
 			}
 			continue
@@ -286,21 +289,30 @@ func (s *signFinder) checkPassthrough(t *target, c *client, observed []dependenc
 			}
 		case suspicious, failing:
 			s.addUnnamed(t, c, UnnamedTraffic{Unanswered: state == failing, Since: s.beginningOf(t, c, o)}, s.currentUnknown())
+			s.warnOfShortFile(t, c, observed)
 		}
 	}
 	return reason
 }
 
-// blackHoleLines returns the log lines that can explain a black hole series. Passthrough lines belong to another series.
-// In a partial log, only a line that fails the check, or did so before a repair, explains it: the missing lines could name an outage.
-func (s *signFinder) blackHoleLines(t *target, c *client, observed []dependency.Observation, isComplete bool) []dependency.Observation {
+// linesOfOutages returns the lines of a partial log that can explain a failure: those that fail the check, or did so before a repair.
+// Beside any other line, the missing ones could name an outage.
+func (s *signFinder) linesOfOutages(t *target, c *client, observed []dependency.Observation) []dependency.Observation {
 	needsImport := func(r dependency.Record) bool {
 		_, isAcknowledged := s.imports.Acknowledgment(t.applied.Annotations, c.samples[0], r)
 		return !r.Weak && !isAcknowledged
 	}
 	return slices.DeleteFunc(slices.Clone(observed), func(o dependency.Observation) bool {
-		return !o.LoggedBlackHole || !isComplete && !slices.ContainsFunc(o.Records, needsImport)
+		return !slices.ContainsFunc(o.Records, needsImport)
 	})
+}
+
+// warnOfShortFile explains why a log file does not account for a client's failure. warnOfUnreadLogs does that for the proxies' logs.
+func (s *signFinder) warnOfShortFile(t *target, c *client, observed []dependency.Observation) {
+	_, isAcknowledged := t.acknowledgment(c, s.currentUnknown())
+	if !isAcknowledged && slices.ContainsFunc(observed, isFromLogFile) && !s.hasDayOfLogs(c) {
+		s.warnf("The access log of %s covers less than a day, so it cannot explain all of its failures. Export a longer period.", c.id())
+	}
 }
 
 func (dc *dailyCheck) addNote(note TrafficNote) {

@@ -222,6 +222,7 @@ func (t *team) log(today int) (text string) {
 		add(t.vendor, fmt.Sprintf("198.18.0.%d:%d", day, plainPort), 0)
 		add(t.vendor, fmt.Sprintf("198.18.1.%d:%d", day, plainPort), 0)
 		add(t.online, "192.0.2.10:443", 500)
+		add(repeating(today-1, today-1, 1), "192.0.2.11:80", 500) // shows that the log covers a day
 	}
 	return text
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic/savedtraffic"
 	"github.com/mesh-audit/mesh-audit/internal/load/traffic/timeline"
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 )
@@ -14,8 +15,7 @@ const (
 	rareAbsence    = 400 * timeline.Day // longer than the pause of a yearly job
 )
 
-// regularPresence is the total time for which the data must have a call to show that it was regular.
-// A series lasts as long as its pod, so one request can look like weeks of daily calls.
+// regularPresence is the total time in which a call must have been made to show that it was regular. See activeDays.
 const regularPresence = 30 * timeline.Day
 
 // EndedCall is a client and a host that have had no traffic for months.
@@ -28,8 +28,8 @@ type EndedCall struct {
 // EndedCalls returns the calls that DropEndedCalls has removed. The caller must not modify them.
 func (s *Seen) EndedCalls() []EndedCall { return s.ended }
 
-// MightRecur returns the records of the ended calls that were not absent for 400 consecutive days with metrics. A series lasts as long as
-// its pod, so one request a year can look like a daily call that has ended. The caller must not modify them.
+// MightRecur returns the records of the ended calls that were not absent for 400 consecutive days with metrics. In an older file,
+// one request a year can look like a daily call that has ended. The caller must not modify them.
 func (s *Seen) MightRecur() []Record { return s.mightRecur }
 
 // callKey groups the records of both reporters, and of all ports and routes.
@@ -63,7 +63,7 @@ func (s *Seen) DropEndedCalls(files []string) {
 		sightings := calls[r.call()]
 		isFirstRecord := sightings[0].record == r
 		mustStay := slices.ContainsFunc(sightings, func(seen callSighting) bool { return !isOld(*seen.sighting) })
-		if isFirstRecord && !mustStay && reports.showEnd(sightings, requiredAbsence(daysOf(sightings))) {
+		if isFirstRecord && !mustStay && reports.showEnd(sightings, requiredAbsence(reports.activeDays(sightings))) {
 			dropped[r.call()] = true
 			s.ended = append(s.ended, EndedCall{r.client(), r.Host, daysOf(sightings).End().Add(-time.Second).UTC()})
 		}
@@ -85,6 +85,17 @@ func daysOf(sightings []callSighting) (days timeline.Set) {
 		days = days.Union(seen.period.dates)
 	}
 	return days
+}
+
+// activeDays returns the days on which a call's counters grew. A series lasts as long as its pod, so one request can look like weeks
+// of daily calls. Its days count only where the data does not show growth, as in a file of format 4.
+func (d *reportingDays) activeDays(sightings []callSighting) (days timeline.Set) {
+	for _, seen := range sightings {
+		if seen.activity == savedtraffic.Grew {
+			days = days.Union(seen.period.dates)
+		}
+	}
+	return days.Union(daysOf(sightings).Without(d.withGrowth))
 }
 
 // requiredAbsence is longer for a call that might be a yearly job.

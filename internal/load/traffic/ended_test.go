@@ -22,6 +22,7 @@ func TestDropEndedCalls(t *testing.T) {
 	}
 	pod := func(name string) string { return `{"namespace":"shop","pod":"` + name + `-*-*"}` }
 	in := func(cluster, series string) string { return `{"cluster":"` + cluster + `",` + series[1:] }
+	grew := func(series string) string { return `{"mesh_audit_activity":"grew",` + series[1:] }
 	var (
 		always        = []int{900, 0}
 		old           = []int{300, 200}
@@ -37,6 +38,10 @@ func TestDropEndedCalls(t *testing.T) {
 	}{
 		"100 days":            {saved: data{tax: {129, 100}, web: always}, hasEnded: true},
 		"seen on 29 days":     {saved: data{tax: {128, 100}, web: always}},
+		"one request":         {saved: data{tax: old, grew(tax): {300, 300}, grew(other): always, web: always}},
+		"grew on 29 days":     {saved: data{tax: old, grew(tax): {300, 272}, grew(other): always, web: always}},
+		"grew on 30 days":     {saved: data{tax: old, grew(tax): {300, 271}, grew(other): always, web: always}, hasEnded: true},
+		"saved before growth": {saved: data{tax: old, grew(other): {150, 0}, web: always}, hasEnded: true},
 		"99 days":             {saved: data{tax: {200, 99}, web: always}},
 		"rare, 399 days":      {saved: data{tax: {404, 399}, web: always}},
 		"rare, 400 days":      {saved: data{tax: {405, 400}, web: always}, hasEnded: true},

@@ -15,6 +15,8 @@ type reportingDays struct {
 	stored map[storedSeries]byCluster
 	// fromClients and fromServers are the days on which each side reported a client's traffic.
 	fromClients, fromServers map[string]byCluster
+	// withGrowth has the days for which the data shows which counters grew.
+	withGrowth timeline.Set
 }
 
 type storedSeries struct {
@@ -41,7 +43,10 @@ func (c callSighting) reporter() string {
 var podSuffix = regexp.MustCompile(`(-\*)+$|-\d+$`)
 
 func (s *Seen) findReportingDays() *reportingDays {
-	d := &reportingDays{map[string]byCluster{}, map[storedSeries]byCluster{}, map[string]byCluster{}, map[string]byCluster{}}
+	d := &reportingDays{
+		proxies: map[string]byCluster{}, stored: map[storedSeries]byCluster{},
+		fromClients: map[string]byCluster{}, fromServers: map[string]byCluster{},
+	}
 	for _, file := range s.sources {
 		if !file.listsProxies() {
 			continue
@@ -61,6 +66,9 @@ func (s *Seen) findReportingDays() *reportingDays {
 }
 
 func (d *reportingDays) add(seen callSighting) {
+	if seen.activity == savedtraffic.Grew {
+		d.withGrowth = d.withGrowth.Union(seen.period.dates)
+	}
 	byServer := seen.series().byServer
 	isFiltered := seen.isSelective || byServer && seen.source.someClients
 	if isFiltered || seen.source.format != metricsFormat {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/traffic/timeline"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 )
 
 // FileWindow is the period that one file covers. For the period of a client, see Coverage.
@@ -63,4 +64,18 @@ func (s *Seen) End() (end time.Time) {
 		}
 	}
 	return end
+}
+
+// LoggedPeriod returns the time that the access logs span for a proxy, without one of the files.
+// A log of only passthrough traffic has no lines while nothing fails, so the lines of all clients count for it.
+func (c *Coverage) LoggedPeriod(p *mesh.Proxy, except string) time.Duration {
+	dates := c.periods[coverageKey{logFormat, workloadOf(p)}].in("").dates
+	if dates.IsZero() {
+		for _, file := range c.seen.sources {
+			if file.format == logFormat && file.File != except && !file.expired {
+				dates = dates.Union(file.period.dates)
+			}
+		}
+	}
+	return dates.End().Sub(dates.Start())
 }

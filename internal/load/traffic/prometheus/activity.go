@@ -33,12 +33,29 @@ var activity = &subject{
 	labels:      append(slices.Clone(calls.labels), savedtraffic.ActivityLabel),
 	splitLabels: calls.splitLabels,
 	ownTerms:    activityTerms,
-	reduce: func(labels model.Metric) model.Metric {
-		if labels[savedtraffic.ActivityLabel] == "" {
-			return nil
+	reduce:      reduceActivity,
+}
+
+// growth separates a regular call from a single request of a long-lived pod. The bytes show the use of a long connection.
+var growth = &subject{
+	metrics:     Metrics{names: []string{httpRequests, tcpSentBytes}},
+	labels:      activity.labels,
+	splitLabels: calls.splitLabels,
+	ownTerms: func(selector Selector, period time.Duration) []string {
+		c := counters{selector, model.Duration(period)}
+		grew := func(term string) string {
+			return withLabel(term, savedtraffic.ActivityLabel, string(savedtraffic.Grew))
 		}
-		return reduceCall(labels)
+		return []string{grew(c.growing(httpRequests, nil)), grew(withLabel(c.growing(tcpSentBytes, nil), "request_protocol", "tcp"))}
 	},
+	reduce: reduceActivity,
+}
+
+func reduceActivity(labels model.Metric) model.Metric {
+	if labels[savedtraffic.ActivityLabel] == "" {
+		return nil
+	}
+	return reduceCall(labels)
 }
 
 // counters writes the expressions for one period.

@@ -14,7 +14,7 @@ const allDays daySet = 1<<TrafficDays - 1
 type savedDays map[*subject]map[string]daySet
 
 func (r *trafficReader) loadSaved() savedDays {
-	saved := savedDays{calls: {}, scrapedProxies: {}, activity: {}}
+	saved := savedDays{calls: {}, scrapedProxies: {}, activity: {}, growth: {}}
 	if r.Saved == nil || r.Saved.FormatVersion < savedtraffic.Version || r.Saved.SomeClients != r.selector.selectsClients() {
 		return saved // other queries wrote the file
 	}
@@ -26,6 +26,9 @@ func (r *trafficReader) loadSaved() savedDays {
 		of := calls
 		if labels, err := s.Labels(); err == nil && labels[savedtraffic.ActivityLabel] != "" {
 			of = activity
+			if labels[savedtraffic.ActivityLabel] == string(savedtraffic.Grew) {
+				of = growth
+			}
 		}
 		saved[of][string(s.Metric)] |= daySet(s.Days.DaysBefore(end))
 	}

@@ -45,6 +45,8 @@ type TrafficOptions struct {
 	AllowIncomplete bool
 	// Activity adds the days on which passthrough traffic was sent and answered, with two more queries for each day.
 	Activity bool
+	// Growth adds the days on which each call was made. Only a saved file needs them, and they read most samples three more times.
+	Growth bool
 	// Saved is the file of earlier runs, whose complete days are not queried again. It can be nil.
 	Saved *savedtraffic.File
 	// Progress is never called concurrently.
@@ -70,7 +72,7 @@ type trafficReader struct {
 // Traffic reads the clients and hosts of the last TrafficDays, one day at a time.
 func (c *Client) Traffic(ctx context.Context, o TrafficOptions) (*Traffic, error) {
 	r := &trafficReader{Client: c, TrafficOptions: o, problems: map[int]error{}}
-	r.series = map[*subject]map[string]daySet{calls: {}, scrapedProxies: {}, activity: {}}
+	r.series = map[*subject]map[string]daySet{calls: {}, scrapedProxies: {}, activity: {}, growth: {}}
 	if c.randomReplicas > 0 {
 		c.notef("warning: each query reaches a random replica of %[1]s, so a replica's outage can hide requests. "+
 			"To print the role for reading all replicas, run: kubectl mesh-audit rbac --prometheus %[1]s", c.Name)
@@ -82,6 +84,9 @@ func (c *Client) Traffic(ctx context.Context, o TrafficOptions) (*Traffic, error
 	}
 	if o.Activity {
 		plan = append(plan, slice{subject: activity, length: day, selector: c.selector})
+	}
+	if o.Growth {
+		plan = append(plan, slice{subject: growth, length: day, selector: c.selector})
 	}
 	// The other days start with the slices that the last day needed, so that the server does not have to reject each of them.
 	plan, err := r.readDay(ctx, 0, plan)
@@ -225,7 +230,7 @@ func (r *trafficReader) date(age int) string { return r.end(age, slice{}).UTC().
 
 func (r *trafficReader) result() *Traffic {
 	file := &savedtraffic.File{SomeClients: r.selector.selectsClients(), Proxies: r.dated(scrapedProxies)}
-	file.Data.Result = append(r.dated(calls), r.dated(activity)...)
+	file.Data.Result = slices.Concat(r.dated(calls), r.dated(activity), r.dated(growth))
 	if len(r.problems) > 0 {
 		age := slices.Min(slices.Collect(maps.Keys(r.problems)))
 		file.Warnings = []string{

@@ -15,5 +15,8 @@ const (
 	Denied   Activity = "denied"   // the server responded with HTTP 403 or gRPC's PERMISSION_DENIED
 )
 
+// Grew is the activity of any traffic whose request or byte counter is new, or has increased.
+const Grew Activity = "grew"
+
 // StreamProtocol is the request_protocol of gRPC's message counter. Such a series does not show that the store counts requests.
 const StreamProtocol = "grpc_stream"

@@ -3,6 +3,7 @@
 // A file is a response of the Prometheus query API with additional fields, so one decoder reads both.
 // Format 1 has no version field, and only counts the days of each series. Format 2 has their dates, and the scraped proxies.
 // Format 3 adds the series with ActivityLabel. Format 4 has them for passthrough to a named host too, and adds StreamProtocol.
+// Format 5 adds Grew.
 package savedtraffic
 
 import (
@@ -18,7 +19,7 @@ import (
 )
 
 // Version is the format that Bytes writes.
-const Version = 4
+const Version = 5
 
 // The value of a series with this label is the number of days on which it has samples.
 const (

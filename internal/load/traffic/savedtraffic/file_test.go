@@ -46,7 +46,7 @@ func TestSaveKeepsOlderRecords(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	const want = `{"formatVersion":4,"status":"success","data":{"resultType":"vector","result":[
+	const want = `{"formatVersion":5,"status":"success","data":{"resultType":"vector","result":[
 {"metric":{"destination_service":"a","mesh_audit_value":"days"},"value":[0,"35"]},
 {"metric":{"destination_service":"a","mesh_audit_value":"days"},"value":[0,"25"],"days":"2026-01-01/2026-01-24,2026-02-01"},
 {"metric":{"destination_service":"b","mesh_audit_value":"days"},"value":[0,"1"],"days":"2026-01-02"}
@@ -63,7 +63,7 @@ func TestSaveRefusesOtherFiles(t *testing.T) {
 		"shop,web,cart\n":                                    "not a Prometheus query result",
 		saved(`{"metric":{},"value":[0,"7"]}`):               "not written by --save-traffic",
 		saved() + saved():                                    "not a Prometheus query result",
-		`{"formatVersion":5,"data":[]}`:                      "Upgrade mesh-audit",
+		`{"formatVersion":6,"data":[]}`:                      "Upgrade mesh-audit",
 		saved(series("a", `"days":"2026-02-01/2026-01-01"`)): "is not a date",
 	} {
 		name := filepath.Join(t.TempDir(), "traffic.json")
