@@ -22,8 +22,8 @@ inputs:
     default: ""
   fail-on:
     description: >-
-      Conditions that fail the step, one per line, such as lost, finding or bytes>10%.
-      Defaults to the conditions in the base revision of .mesh-audit.yaml.
+      Conditions that fail the step, one per line, such as unreachable, finding or size>200kB. Every list includes lost,
+      unless it has never. Defaults to the conditions in the base revision of .mesh-audit.yaml, or else to lost and unreachable.
     default: ""
   accepted:
     description: Directory of accepted changes. Defaults to the "accepted" setting in the base revision of .mesh-audit.yaml.
@@ -63,7 +63,7 @@ inputs:
 
 outputs:
   status:
-    description: Exit code of diff. 0 means passed, 1 means a matching condition (or any difference, without conditions), 3 means incomplete.
+    description: Exit code of diff. 0 means passed, 1 means a matching condition, 3 means incomplete.
     value: ${{ steps.diff.outputs.status }}
   comment:
     description: Path to the Markdown report.
@@ -279,7 +279,7 @@ runs:
           sed '/^--render | /d' "$to/errors.txt" | tail -c 30000 | sed 's/^/    /' >> "$to/comment.md"
         fi
 
-        # Without conditions, exit code 1 only means that something differs.
+        # An older binary has no default conditions, so its exit code 1 can mean only that something differs.
         verdict=$status
         if [ "$status" = 1 ] && grep -qx blocked=false "$to/result.env"; then verdict=0; fi
         # A cache entry cannot be updated, so its key identifies its archives.

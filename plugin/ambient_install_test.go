@@ -158,13 +158,16 @@ func TestAmbientPartialRepositories(t *testing.T) {
 	}
 }
 
-func TestMigrationWarnsAboutRegistryOnly(t *testing.T) {
+func TestMigrationFromRegistryOnlyIsIncomplete(t *testing.T) {
 	both := ambientWorkloads() + meshtest.MeshConfig("outboundTrafficPolicy: {mode: REGISTRY_ONLY}")
 	t.Chdir(t.TempDir())
 	write(t, "base.yaml", meshtest.Namespaces("shop")+both)
 	write(t, "head.yaml", meshtest.Namespace("shop", meshtest.Ambient)+both)
-	warnings := reportOf[result.Diff](t, "diff base.yaml head.yaml").Warnings
-	if !slices.ContainsFunc(warnings, func(w result.Warning) bool { return strings.Contains(w.Text, "does not enforce REGISTRY_ONLY") }) {
-		t.Errorf("got warnings %v", warnings)
+	d := reportOf[result.Diff](t, "diff base.yaml head.yaml --fail-on lost")
+	isExpected := func(r result.DiffReason) bool {
+		return r.Decides && strings.Contains(r.Text, "does not enforce REGISTRY_ONLY")
+	}
+	if d.Result != result.GateIncomplete || !slices.ContainsFunc(d.Reasons, isExpected) {
+		t.Errorf("got %s, for the reasons %v", d.Result, d.Reasons)
 	}
 }

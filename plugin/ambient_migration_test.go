@@ -195,7 +195,7 @@ func TestAmbientChangesWithoutWorkloads(t *testing.T) {
 			t.Chdir(t.TempDir())
 			write(t, "base.yaml", c.base+c.both+rest)
 			write(t, "head.yaml", c.head+c.both+rest)
-			if d := reportOf[result.Diff](t, "diff base.yaml head.yaml --fail-on admitted"); d.Result != result.GateIncomplete {
+			if d := reportOf[result.Diff](t, "diff base.yaml head.yaml --fail-on admitted,never"); d.Result != result.GateIncomplete {
 				t.Errorf("got %q, want an incomplete result", d.Result)
 			}
 		})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
+	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/decide/verdict"
 	"github.com/mesh-audit/mesh-audit/internal/lib/shell"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
@@ -65,13 +66,17 @@ func publicCommand(cmd *cobra.Command) string {
 	return strings.Join(slices.DeleteFunc(words, func(word string) bool { return word == "" }), " ")
 }
 
-// acceptCommand returns the command that accepts the results. dir is empty if no directory is configured.
-func acceptCommand(cmd *cobra.Command, dir string) string {
-	if dir != "" {
-		return publicCommand(cmd) + " --accept 'REASON'"
+// acceptCommand returns the command that accepts the results of a check.
+func acceptCommand(cmd *cobra.Command, c *verdict.Check) string {
+	command := publicCommand(cmd)
+	if c.HasDefaultConditions { // the command is no job
+		command += " --fail-on " + gate.DefaultConditions
+	}
+	if c.AcceptedDir != "" {
+		return command + " --accept 'REASON'"
 	}
 	return fmt.Sprintf("# First add \"accepted: %[1]s\" to %[2]s on the target branch.\n%[3]s --accepted %[1]s --accept 'REASON'",
-		settings.SuggestedAcceptedDir, settingsName, publicCommand(cmd))
+		settings.SuggestedAcceptedDir, settingsName, command)
 }
 
 // writeAccepted implements --accept. Standard output has only the names of the new files.

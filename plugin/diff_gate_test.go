@@ -29,11 +29,11 @@ func TestDiffGateNeedsProof(t *testing.T) {
 		},
 		"policy allows both paths": {v1, rewriting("/v2", "/v1, /v2") + services, "unsafe-order", plugin.ExitOK, `No new failures`},
 		"rewrite must come first": {
-			rewriting("/v1", "/v1, /v2"), rewriting("/v2", "/v2"), "unsafe-order", plugin.ExitOK,
+			rewriting("/v1", "/v1, /v2"), rewriting("/v2", "/v2"), "unsafe-order,never", plugin.ExitOK,
 			`1\. apply VirtualService web/shop 2\. apply AuthorizationPolicy web/cart`,
 		},
 		"too many states": {
-			v1, rewriting("/v2", "/v2") + services, "unsafe-order", plugin.ExitUnread, `after it checked 256 .*/cart have this outcome: 403`,
+			v1, rewriting("/v2", "/v2") + services, "unsafe-order,never", plugin.ExitUnread, `after it checked 256 .*/cart have this outcome: 403`,
 		},
 		"invalid head": {valid, invalid, "lost", plugin.ExitUnread, `^INCOMPLETE: requests to a\.example\.com might fail`},
 		// The cluster still runs the valid revision, so this repair removes a working route.

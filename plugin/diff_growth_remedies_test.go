@@ -127,7 +127,7 @@ func TestNextStepMeetsTheBudget(t *testing.T) {
 	mesh := teamMesh("none")
 	base, head := writeMesh(t, mesh), writeMesh(t, append(mesh, banks(30, "")))
 	for condition, next := range map[string]string{
-		"bytes>10%":  `Next: Reduce the growth, or raise the limit\. None of the steps below is enough`,
+		"bytes>10%":  `Next: Reduce the growth\. None of the steps below is enough`,
 		"istiod>60%": `Next: Export ServiceEntry team-0/banks only to its known clients, as described below`,
 	} {
 		_, out, _ := run(t, "diff", base, head, "--fail-on", condition)

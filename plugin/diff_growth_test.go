@@ -219,7 +219,7 @@ func TestSizeHeadlines(t *testing.T) {
 		// A host adds about 1 kB: 5 hosts are more than 10% of this mesh, and 15 are more than 15 kB but less than 10% of 200.
 		{with(), with(banks(5, "")), "lost", plugin.ExitOK, "No new failures. 6 of 6 proxies change.", "grows by"},
 		{with(banks(200, "")), with(banks(215, "")), "lost", plugin.ExitOK, "No new failures. 6 of 6 proxies change.", "grows by"},
-		{with(), with(banks(5, "")), "bytes>10%", plugin.ExitYes, "FAILED: the configuration of team-", "How to limit"},
+		{with(), with(banks(5, "")), "bytes>10%", plugin.ExitYes, "FAILED: the configuration of team-", "by up to"},
 		{
 			with(headless(3, "", "port: 9092")...), with(headless(30, "networking.istio.io/exportTo: '.,team-1'", "port: 9092")...),
 			"bytes>5000%", plugin.ExitOK, "because of scaling StatefulSet data/store from 3 to 30", "To block such",

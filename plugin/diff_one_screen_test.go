@@ -116,8 +116,8 @@ func TestExampleMatchesTheCondition(t *testing.T) {
 	base := writeMesh(t, []string{mesh + bookService("ads", "localhost") + deskRoute(toDesk)})
 	head := writeMesh(t, []string{mesh + deskRoute("{match: [{uri: {exact: /new}}], route: [{destination: {host: gone}}]}, "+toDesk)})
 	for condition, want := range map[string]string{
-		"unreachable": `(?s)GET http://desk\S*/new.*Also: ads\.books:80 \(from other causes\)`,
-		"lost":        `(?s)GET http://ads.*Also: desk\.books:80/new \(from other causes\)`,
+		"unreachable,never": `(?s)GET http://desk\S*/new.*Also: ads\.books:80 \(from other causes\)`,
+		"lost":              `(?s)GET http://ads.*Also: desk\.books:80/new \(from other causes\)`,
 	} {
 		_, out, errs := run(t, "diff", base, head, "--fail-on", condition)
 		if !regexp.MustCompile(want).MatchString(out) {

@@ -46,6 +46,7 @@ func (f *diffFlags) planOptions(ctx context.Context, g *global, args []string) (
 		Select: selected.Selection, Filter: f.filter(g, &selected), LintRules: f.lint.rules, Reason: f.accept.reason,
 		ByNamespace:      selected.Namespace != "" && !selected.narrowed() && selected.Labels == nil,
 		ContextNamespace: g.applyNamespace,
+		IsJob:            f.reportDir != "",
 		Connect: func(options *input.Options) {
 			own := f.sides.input
 			own.Options = options

@@ -7,6 +7,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
+	"github.com/mesh-audit/mesh-audit/internal/results/reason"
 )
 
 const unreachableCondition = "unreachable"
@@ -65,6 +66,18 @@ func (v *diffView) unreachableFix() string {
 		return strings.Join(steps[:namedHosts], " ") + " Then correct the other routes and dependencies in this report."
 	}
 	return strings.Join(steps, " ")
+}
+
+// mistakeStep returns "" unless lint findings match --fail-on unreachable.
+func (v *diffView) mistakeStep() string {
+	mistakes := reason.Mistakes(v.Diff)
+	if len(mistakes) == 0 || !v.matchesCondition(unreachableCondition) {
+		return ""
+	}
+	objects := distinct(mapped(mistakes, func(f result.Finding) string { return refText(f.Object) }))
+	rules := distinct(mapped(mistakes, func(f result.Finding) string { return f.Rule }))
+	return fmt.Sprintf(`Fix %s in %s. If a finding is intended, annotate its resource with %s: "%s: REASON".`,
+		strings.Join(rules, ", "), listText(objects, namedClients), result.IgnoreAnnotation, rules[0])
 }
 
 func unreachableStep(c *result.CallChange, clients string) string {

@@ -1,10 +1,8 @@
 package report
 
 import (
-	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/results/bytecause"
@@ -34,19 +32,15 @@ func (v *diffView) sizeCauses(c *result.SizeChange) []string {
 
 // budgetBytes returns how much each input adds to the size that exceeds a --fail-on limit. It is empty if no such limit is exceeded.
 func (v *diffView) budgetBytes() map[string]int64 {
-	i := slices.IndexFunc(v.Gates, func(g result.Gate) bool { return g.Result == result.GateFailed && limitsSize(g) })
-	if i < 0 || len(v.Groups) == 0 {
+	i := slices.IndexFunc(v.Overruns, func(o result.Overrun) bool { return o.Accepted == nil && o.AssumedFor == "" })
+	if i < 0 {
 		return nil
 	}
-	condition := v.Gates[i].Condition
-	if strings.HasPrefix(condition, "bytes>") {
-		worst := slices.MaxFunc(v.Groups, func(x, y result.DiffGroup) int {
-			if strings.HasSuffix(condition, "%") {
-				return cmp.Compare(x.Growth().Percent(), y.Growth().Percent())
-			}
-			return cmp.Compare(x.Growth().Delta(), y.Growth().Delta())
-		})
-		return bytecause.ByGroup(v.Diff, []string{worst.ID})[worst.ID]
+	switch worst := &v.Overruns[i]; {
+	case worst.Group != "":
+		return bytecause.ByGroup(v.Diff, []string{worst.Group})[worst.Group]
+	case worst.Measure != result.MeasureTotal || len(v.Groups) == 0:
+		return worst.BytesByInput
 	}
 	total := map[string]int64{}
 	for id, byInput := range bytecause.ByGroup(v.Diff, slices.Collect(maps.Keys(v.groups))) {

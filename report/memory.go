@@ -81,6 +81,9 @@ func memoryChangeText(m result.MemoryChange) string {
 	}
 	a := cmp.Or(m.Ambient, &result.AmbientChange{})
 	text := "Proxy memory: " + netChange(m.Total, a.Ztunnels.MemoryBytes, a, signedMemory)
+	if m.BaseIsAssumed && !isMigration(m.Ambient) {
+		text = "Proxy memory: " + signedMemory(m.Total.Delta()) + " total"
+	}
 	before, after := textui.Memory(most.Bytes.Base), textui.Memory(most.Bytes.Head)
 	if most.Bytes.Percent() >= 1 && before != after {
 		text += fmt.Sprintf("; %s grows most, from %s to %s", most.Workload, before, after)

@@ -15,6 +15,10 @@ type Diff struct {
 	LargeGrowth *SizeChange `json:"largeGrowth,omitempty"`
 	// Set if the configuration of an existing proxy shrinks by at least 10% and 15 kB.
 	LargeSaving *SizeChange `json:"largeSaving,omitempty"`
+	// The growth that exceeds a size limit of --fail-on. For each limit, the worst comes first.
+	Overruns []Overrun `json:"overruns,omitempty"`
+	// Set instead of "largeGrowth" if smaller growth of existing proxies exceeds a size limit, and is not accepted.
+	ExcessGrowth *SizeChange `json:"excessGrowth,omitempty"`
 	// The arguments that select the compared proxies, such as "-n shop". It is not set if all proxies were compared.
 	Filter string `json:"filter,omitempty"`
 	// Changed resources and settings, including those that affect no proxy.
@@ -135,7 +139,9 @@ type DiffSummary struct {
 	ToAmbient int `json:"toAmbient,omitempty"`
 	// Number of changed resources whose effect cannot be predicted. If it is not 0, the other counts may be too low.
 	Unknown int `json:"unknown,omitempty"`
-	// The smallest size change of any proxy in both meshes; mostGrowth is the largest.
+	// The part of "istiod" that belongs to assumed gateways.
+	AssumedGateways Growth `json:"assumedGateways,omitzero"`
+	// The smallest size change of any proxy in both meshes, except for assumed gateways; mostGrowth is the largest.
 	LeastGrowth Growth       `json:"leastGrowth"`
 	MostGrowth  Growth       `json:"mostGrowth"`
 	Istiod      Growth       `json:"istiod"` // total configuration size of all proxies, before and after the change
@@ -146,6 +152,11 @@ type DiffSummary struct {
 	Moved   int `json:"moved"`
 	Altered int `json:"altered"`
 	Resized int `json:"resized"`
+}
+
+// RealTotal is the total configuration size without the assumed gateways.
+func (s *DiffSummary) RealTotal() Growth {
+	return Growth{Base: s.Istiod.Base - s.AssumedGateways.Base, Head: s.Istiod.Head - s.AssumedGateways.Head}
 }
 
 // Growth is a configuration size in bytes before and after a change.
@@ -245,6 +256,8 @@ type OneSided struct {
 	Inputs       []string `json:"inputs,omitempty"`
 	// True if the workload has no running pods, so the listed pod is simulated.
 	Idle bool `json:"idle,omitempty"`
+	// True for a gateway that is assumed because the input lacks its pods.
+	AssumedGateway bool `json:"assumedGateway,omitempty"`
 	// Set if it is accepted that the pods run without a proxy.
 	Accepted *Acceptance `json:"accepted,omitempty"`
 
@@ -270,6 +283,10 @@ type DiffGroup struct {
 	Idle bool `json:"idle,omitempty"`
 	// Set for an idle sidecar that represents workloads missing from the input, such as those of "namespace billing".
 	AssumedFor string `json:"assumedFor,omitempty"`
+	// True for a gateway that is assumed before the change, because the input lacks its pods.
+	BaseAssumed bool `json:"baseAssumed,omitempty"`
+	// True for a gateway that is assumed after the change.
+	HeadAssumed bool `json:"headAssumed,omitempty"`
 	// Was is the name of a proxy of the base that is like these,.
 	Was string `json:"-"`
 

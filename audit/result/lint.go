@@ -78,6 +78,10 @@ type Finding struct {
 	Fingerprint string `json:"fingerprint,omitempty"`
 	// True if the finding depends on assumed sidecars or servers. Such a finding is never an error.
 	Assumed bool `json:"assumed,omitempty"`
+	// Unproven is true if the finding rests on another assumption, such as a chart's values or a default memory limit.
+	Unproven bool `json:"-"`
+	// In a diff report, true if the new finding proves a mistake that no request shows, and so matches --fail-on unreachable.
+	Mistake bool `json:"mistake,omitempty"`
 }
 
 // Same reports a finding of the same rule on the same field, wherever the object stands.

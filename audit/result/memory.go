@@ -54,6 +54,10 @@ type MemoryChange struct {
 	MostPercent ProxyGrowth `json:"mostPercent,omitzero"`
 	// The proxy whose memory grows by the most bytes; omitted if none grows.
 	MostBytes ProxyGrowth `json:"mostBytes,omitzero"`
+	// Grown has every workload whose proxy needs more memory, except for assumed gateways.
+	Grown []ProxyGrowth `json:"-"`
+	// BaseIsAssumed is true if the base has only assumed proxies, so that a percentage of its total means nothing.
+	BaseIsAssumed bool `json:"-"`
 	// True if one side is a saved report without memory estimates.
 	Unknown bool `json:"unknown,omitempty"`
 	// Number of proxies that start to run a filter whose memory is unknown, such as a Wasm module.
@@ -85,4 +89,6 @@ type ProxyTotals struct {
 type ProxyGrowth struct {
 	Workload string `json:"workload"` // as "namespace/name"
 	Bytes    Growth `json:"bytes"`
+	// AssumedFor is set for an assumed sidecar; see Proxy.
+	AssumedFor string `json:"-"`
 }

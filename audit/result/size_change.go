@@ -1,12 +1,12 @@
 package result
 
-// SizeChange is a change of at least 10% and 15 kB in the configuration of proxies that exist before and after.
+// SizeChange is a change in the configuration of proxies that exist before and after. It is large, or exceeds a size limit.
 type SizeChange struct {
 	// The workload with the largest relative change, as "namespace/name".
 	Workload string `json:"workload"`
 	// The configuration size of one of its proxies.
 	Bytes Growth `json:"bytes"`
-	// Number of proxies that change by at least 10% and 15 kB in this direction.
+	// Number of proxies with such a change.
 	Proxies int `json:"proxies"`
 	// The size change summed over those proxies.
 	TotalBytes int64 `json:"totalBytes"`

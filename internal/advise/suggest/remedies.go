@@ -33,9 +33,10 @@ type remedyFinder struct {
 	growth    Growth
 }
 
-// Growth is a comparison with large growth.
+// Growth is a comparison with growth that is large or exceeds a limit.
 type Growth struct {
 	Diff *result.Diff
+	Size *result.SizeChange
 	Head *snapshot.Snapshot
 	// BaseHosts has the hosts of all services before the change, and BaseRouteHosts those of all VirtualServices.
 	// BaseRouteHosts is nil if they are unknown.
@@ -47,9 +48,9 @@ type Growth struct {
 
 type podID struct{ cluster, namespace, name string }
 
-func grownPods(d *result.Diff) map[podID]bool {
+func grownPods(d *result.Diff, size *result.SizeChange) map[podID]bool {
 	isGrown := map[string]bool{}
-	for _, id := range d.LargeGrowth.Groups {
+	for _, id := range size.Groups {
 		isGrown[id] = true
 	}
 	pods := map[podID]bool{}
@@ -66,15 +67,15 @@ func (f *remedyFinder) grew(p *result.Proxy) bool {
 	return !p.Idle && f.grown[podID{p.Cluster, p.Namespace, p.Name}]
 }
 
-// Remedies returns verified ways to limit the large growth in a comparison.
+// Remedies returns verified ways to limit the growth in a comparison.
 // It prefers edits of the resources that grow to settings and Sidecars, which concern the whole mesh.
 func Remedies(ctx context.Context, growth Growth) ([]result.Remedy, error) {
-	d := growth.Diff
-	causes := causesOfGrowth(d)
+	d, size := growth.Diff, growth.Size
+	causes := causesOfGrowth(d, size)
 	if len(causes) > 0 && (causes[0].Kind == "AuthorizationPolicy" || causes[0].Kind == "RequestAuthentication") {
 		return nil, nil // no lever reduces inbound configuration
 	}
-	if len(causes) > 0 && effect.MoveWithSettings(d, d.LargeGrowth.Inputs[:1]) != nil {
+	if len(causes) > 0 && effect.MoveWithSettings(d, size.Inputs[:1]) != nil {
 		return nil, nil // the report names the settings in which the new revision differs
 	}
 	// Traffic data of any length only adds known clients.
@@ -94,15 +95,15 @@ func Remedies(ctx context.Context, growth Growth) ([]result.Remedy, error) {
 		return nil, nil
 	}
 	sidecars := newProposer(r, ev, newDailyCheck(r, ev, nil).findOmissions())
-	f := &remedyFinder{newAdvisor(sidecars), sidecars, grownPods(d), d.LargeGrowth.TotalBytes * minRemedyPercent / 100, growth}
+	f := &remedyFinder{newAdvisor(sidecars), sidecars, grownPods(d, size), size.TotalBytes * minRemedyPercent / 100, growth}
 	if len(causes) > 0 && causes[0].Kind == "Sidecar" { // a widened or removed Sidecar imports services that did not change
 		return f.sidecarRemedy()
 	}
-	edits := f.declareProtocols(d.LargeGrowth.Services)
+	edits := f.declareProtocols(size.Services)
 	settings := slices.Concat(f.gatewayFilter(), f.headlessListeners(), f.peerMetadata())
 	if f.knowsClients() {
 		users := f.usersByHost()
-		edits = slices.Concat(f.exportRemedies(d.LargeGrowth.Services, causes, users), edits)
+		edits = slices.Concat(f.exportRemedies(size.Services, causes, users), edits)
 		if f.traffic != nil {
 			settings = append(settings, f.unusedNamespaces(users)...)
 		}
@@ -118,8 +119,8 @@ func Remedies(ctx context.Context, growth Growth) ([]result.Remedy, error) {
 	return f.sidecarRemedy()
 }
 
-func causesOfGrowth(d *result.Diff) (refs []result.Ref) {
-	for _, id := range d.LargeGrowth.Inputs {
+func causesOfGrowth(d *result.Diff, size *result.SizeChange) (refs []result.Ref) {
+	for _, id := range size.Inputs {
 		i := slices.IndexFunc(d.Inputs, func(in result.Input) bool { return in.ID == id })
 		refs = append(refs, d.Inputs[i].Ref())
 	}

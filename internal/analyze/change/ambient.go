@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/idle"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
 )
@@ -156,10 +157,21 @@ func countEnrolled(d *result.Diff, base, head *dataplane.Network, selected selec
 		}
 	}
 	d.Summary.ToAmbient = len(workloads)
-	opensEgress := func(c result.CallChange) bool { return c.Fate == fixed && c.Before.Reason == dataplane.RegistryOnly }
-	if len(workloads) > 0 && slices.ContainsFunc(d.Calls, opensEgress) {
-		d.Warnings = append(d.Warnings, result.Warning{Text: "ztunnel does not enforce REGISTRY_ONLY, so workloads in ambient mode can reach " +
-			"any external host. This newly allowed traffic does not trigger --fail-on admitted. To restrict egress, use a NetworkPolicy."})
+	if len(workloads) == 0 {
+		return
+	}
+	groups := d.ClientsByGroup()
+	hasMoved := func(client string) bool {
+		name, _, _ := strings.Cut(client, "@")
+		return workloads[name]
+	}
+	opensEgress := func(c result.CallChange) bool {
+		return c.Fate == fixed && c.Before.Reason == dataplane.RegistryOnly && slices.ContainsFunc(groups[c.ClientGroup].Clients, hasMoved)
+	}
+	if slices.ContainsFunc(d.Calls, opensEgress) {
+		message := effect.Problem("ztunnel does not enforce REGISTRY_ONLY, so the workloads that move to ambient mode can reach any host.").
+			Next("Restrict their egress with a NetworkPolicy, or check that they need no restriction.")
+		d.Gaps = append(d.Gaps, effect.Bind(effect.Unknown("egress-unrestricted", result.Ref{}, message), slices.Sorted(maps.Keys(workloads))))
 	}
 }
 

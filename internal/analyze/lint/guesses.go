@@ -21,6 +21,7 @@ func (p *Pass) weighGuesses(f *finding) {
 		f.markAssumed()
 	}
 	unproven := cmp.Or(p.assumedChartNote(f), p.assumedAbsenceNote(f), f.guessedSidecarNote())
+	f.Unproven = f.Unproven || unproven != ""
 	hasUserSeverity := p.severities[f.Rule] != ""
 	if unproven != "" && !hasUserSeverity {
 		f.limitToWarning()

@@ -26,6 +26,9 @@ var proxyOutOfMemory = &Rule{
 			if !excess.CannotStart || pod.ObservedReady() {
 				f.Severity, f.Message = result.SeverityWarning, "the proxy of "+workloadName(pod)+" may exceed its memory limit"
 			}
+			if audited := p.Audit.Find(pod.Namespace, pod.Proxy().QualifiedName()); audited != nil {
+				f.Unproven = audited.Memory.LimitAssumed
+			}
 			f.Object, f.Field = pod.MemoryDefinition(excess)
 			p.Report(f)
 		}

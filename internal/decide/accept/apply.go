@@ -22,6 +22,7 @@ type entry struct {
 	name       Name
 	acceptance *result.Acceptance
 	used       bool
+	review     review
 }
 
 // Apply marks the results that the files cover. It returns a warning for each entry that covers nothing.
@@ -32,9 +33,11 @@ func Apply(d *result.Diff, files []*File, paths Paths) (unused []result.Warning)
 	}
 	byHost, routes := map[string][]*entry{}, newRoutes(d)
 	for _, f := range files {
+		reviewed := f.reviewOf(d)
+		isStale := !reviewed.includes(nil) // it belongs to another change, so its entries are not expected to match
 		add := func(r Request, name Name) *entry {
 			acceptance := &result.Acceptance{Reason: f.Reason, Source: result.Source{File: f.Name, Line: name.Line}}
-			all = append(all, &entry{Request: r, name: name, acceptance: acceptance, used: f.shared})
+			all = append(all, &entry{Request: r, name: name, acceptance: acceptance, used: f.shared || isStale, review: reviewed})
 			return all[len(all)-1]
 		}
 		for _, r := range f.Requests {
@@ -44,7 +47,10 @@ func Apply(d *result.Diff, files []*File, paths Paths) (unused []result.Warning)
 			}
 		}
 		for _, name := range f.Unanalyzed {
-			unanalyzed = append(unanalyzed, add(Request{}, name))
+			identifiesEdit := name.Digest != "" || name.Message != ""
+			if identifiesEdit || !isStale {
+				unanalyzed = append(unanalyzed, add(Request{}, name))
+			}
 		}
 		for _, name := range f.WithoutProxy {
 			withoutProxy = append(withoutProxy, add(Request{}, name))
@@ -54,7 +60,12 @@ func Apply(d *result.Diff, files []*File, paths Paths) (unused []result.Warning)
 	earlier := earlierEditsOf(d)
 	for i := range d.Calls {
 		if c := &d.Calls[i]; isAcceptable(c) {
-			c.Accepted = coverCall(d, earlier, c, groups[c.ClientGroup].Clients, allowed[i], byHost[hostOf(c)])
+			entries, clients := byHost[hostOf(c)], groups[c.ClientGroup].Clients
+			applying := reviewedFor(entries, causesOf(d, c))
+			c.Accepted = coverCall(d, earlier, c, clients, allowed[i], applying)
+			if c.Accepted == nil && len(applying) < len(entries) {
+				unused = withOtherEdit(unused, coverCall(d, earlier, c, clients, allowed[i], entries))
+			}
 		} else if c.Fate == result.CallUncalled && !c.After.Judged { // only the traffic data makes the entry unnecessary
 			for _, e := range byHost[hostOf(c)] {
 				e.used = true
@@ -71,11 +82,12 @@ func Apply(d *result.Diff, files []*File, paths Paths) (unused []result.Warning)
 	}
 	for i := range d.Gone {
 		if gone := &d.Gone[i]; gone.WithoutProxy > 0 {
-			gone.Accepted = cover(withoutProxy, func(e *entry) bool { return matchesClient(e.name.Text, gone.WorkloadName()) })
+			entries := reviewedFor(withoutProxy, gone.Inputs)
+			gone.Accepted = cover(entries, func(e *entry) bool { return matchesClient(e.name.Text, gone.WorkloadName()) })
 		}
 	}
 	for i, w := range d.Unenrolled {
-		d.Unenrolled[i].Accepted = cover(withoutProxy, func(e *entry) bool { return matchesClient(e.name.Text, w.Name) })
+		d.Unenrolled[i].Accepted = cover(reviewedFor(withoutProxy, nil), func(e *entry) bool { return matchesClient(e.name.Text, w.Name) })
 	}
 	for _, e := range all {
 		if !e.used {
@@ -83,7 +95,25 @@ func Apply(d *result.Diff, files []*File, paths Paths) (unused []result.Warning)
 				"The accepted entry for %s matches no result of this comparison. Correct or remove the entry.", e.name.Text)})
 		}
 	}
-	return unused
+	return append(unused, applyGrowth(d, files)...)
+}
+
+// reviewedFor returns the entries that can cover a result with these causes.
+func reviewedFor(entries []*entry, causes []string) []*entry {
+	return slices.DeleteFunc(slices.Clone(entries), func(e *entry) bool { return !e.review.includes(causes) })
+}
+
+// withOtherEdit explains once why a file with a matching entry does not apply. withheld is nil if there is no such entry.
+func withOtherEdit(warnings []result.Warning, withheld *result.Acceptance) []result.Warning {
+	if withheld == nil {
+		return warnings
+	}
+	w := result.Warning{Source: result.Source{File: withheld.Source.File}, Text: "This file does not apply, because it does not record " +
+		"the edit that affects these requests now. If it belongs to this change, accept the change again."}
+	if slices.Contains(warnings, w) {
+		return warnings
+	}
+	return append(warnings, w)
 }
 
 // MissingClients explains the failures that a file would accept if it listed more clients, such as a workload that was added later.
@@ -94,6 +124,7 @@ func MissingClients(d *result.Diff, files []*File, fails func(*result.CallChange
 		groups := d.ClientsByGroup()
 		allowed := allowedByCall(d)
 		earlier := earlierEditsOf(d)
+		reviewed := f.reviewOf(d)
 		listed := map[string][]string{}
 		widened := map[string][]*entry{}
 		for _, r := range f.Requests {
@@ -105,7 +136,8 @@ func MissingClients(d *result.Diff, files []*File, fails func(*result.CallChange
 		for i := range d.Calls {
 			c := &d.Calls[i]
 			clients := groups[c.ClientGroup].Clients
-			if c.Accepted != nil || !fails(c) || coverCall(d, earlier, c, clients, allowed[i], widened[hostOf(c)]) == nil {
+			isOpen := c.Accepted == nil && fails(c) && reviewed.includes(causesOf(d, c))
+			if !isOpen || coverCall(d, earlier, c, clients, allowed[i], widened[hostOf(c)]) == nil {
 				continue
 			}
 			for _, client := range clients {
@@ -129,6 +161,9 @@ func MissingClients(d *result.Diff, files []*File, fails func(*result.CallChange
 // Rejections turns the accepted Envoy rejections into warnings. Call it before lint adds its findings.
 func Rejections(d *result.Diff, files []*File) {
 	for _, f := range files {
+		if len(f.Rejected) == 0 || !f.reviewOf(d).includes(nil) {
+			continue
+		}
 		for _, name := range f.Rejected {
 			d.Findings.New = slices.DeleteFunc(d.Findings.New, func(r result.Finding) bool { return slices.Contains(namesOf(r.Object), name.Text) })
 			if remaining := len(d.Findings.New); remaining < d.Summary.Rejected {

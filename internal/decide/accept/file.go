@@ -1,7 +1,8 @@
 // Package accept lets a team sign off a change that is meant to break requests, or that cannot be analyzed.
 //
-// Each accepted change is one AcceptedChange file. A file counts only in the comparison that adds or edits it, so an
-// old file cannot hide a later failure. Apply marks the results that the files cover, and package gate ignores those.
+// Each accepted change is one AcceptedChange file. A file counts only in the comparison that adds or edits it or, without a Git
+// base, with the edits that it records. An old file therefore cannot hide a later failure.
+// Apply marks the results that the files cover, and package gate ignores those.
 package accept
 
 import (
@@ -23,6 +24,12 @@ import (
 
 const kind = "AcceptedChange"
 
+// The versions of the format. The second adds the keys "edits" and "growth".
+const (
+	firstVersion   = "mesh-audit/v1alpha1"
+	currentVersion = "mesh-audit/v1alpha2"
+)
+
 // File is one accepted change.
 type File struct {
 	Name   string // as it appears in reports
@@ -36,8 +43,13 @@ type File struct {
 	WithoutProxy []Name
 	// Rejected names resources that Envoy is predicted to reject. Cover never adds one.
 	Rejected []Name
+	// Growth covers growth that exceeds a size limit.
+	Growth []Growth
+	// Edits identify the reviewed edits behind the other entries.
+	Edits []Edit
 
-	shared bool // its entries might be meant for another environment
+	shared    bool // its entries might be meant for another environment
+	needsEdit bool // nothing but its Edits shows whether it belongs to the change
 }
 
 // Request covers the requests to a host. Every other field that is set narrows it.
@@ -94,6 +106,7 @@ func without[E interface{ key() string }](entries, known []E) []E {
 func (f *File) subtract(other *File) {
 	f.Requests, f.Unanalyzed = without(f.Requests, other.Requests), without(f.Unanalyzed, other.Unanalyzed)
 	f.WithoutProxy, f.Rejected = without(f.WithoutProxy, other.WithoutProxy), without(f.Rejected, other.Rejected)
+	f.Growth = without(f.Growth, other.Growth)
 }
 
 // Parse reads the text of an AcceptedChange file. An error starts with the file and line.
@@ -162,15 +175,17 @@ func textOf(node *yaml.Node) string {
 }
 
 func (f *File) parse(root *yaml.Node) error {
-	lists := []string{"environments", "inputs", "requests", "unanalyzed", "withoutProxy", "rejected"}
+	lists := []string{"environments", "inputs", "requests", "unanalyzed", "withoutProxy", "rejected", "growth", "edits"}
 	fields, err := fieldsOf(root, append([]string{"apiVersion", "kind", "reason"}, lists...)...)
 	if err != nil {
 		return err
 	}
 	line := func(key string) int { return cmp.Or(fields[key], root).Line }
+	version := textOf(fields["apiVersion"])
+	needsCurrentVersion := fields["growth"] != nil || fields["edits"] != nil
 	switch f.Reason = strings.Join(strings.Fields(textOf(fields["reason"])), " "); {
-	case textOf(fields["apiVersion"]) != result.APIVersion:
-		return errorAt(line("apiVersion"), "apiVersion must be %s", result.APIVersion)
+	case version != currentVersion && (version != firstVersion || needsCurrentVersion):
+		return errorAt(line("apiVersion"), "apiVersion must be %s", currentVersion)
 	case textOf(fields["kind"]) != kind:
 		return errorAt(line("kind"), "kind must be %s", kind)
 	case f.Reason == "":
@@ -191,14 +206,14 @@ func (f *File) parse(root *yaml.Node) error {
 		}
 	}
 	if f.Empty() {
-		return errorAt(root.Line, "the file accepts nothing. Add an entry to requests, unanalyzed or withoutProxy")
+		return errorAt(root.Line, "the file accepts nothing. Add an entry to requests, growth, unanalyzed or withoutProxy")
 	}
 	return nil
 }
 
 // Empty reports whether the file has no entries.
 func (f *File) Empty() bool {
-	return len(f.Requests)+len(f.Unanalyzed)+len(f.WithoutProxy)+len(f.Rejected) == 0
+	return len(f.Requests)+len(f.Unanalyzed)+len(f.WithoutProxy)+len(f.Rejected)+len(f.Growth) == 0
 }
 
 func (f *File) add(key string, item *yaml.Node) error {
@@ -207,6 +222,14 @@ func (f *File) add(key string, item *yaml.Node) error {
 	case key == "requests":
 		r, err := parseRequest(item)
 		f.Requests = append(f.Requests, r)
+		return err
+	case key == "growth":
+		g, err := parseGrowth(item)
+		f.Growth = append(f.Growth, g)
+		return err
+	case key == "edits":
+		e, err := parseEdit(item)
+		f.Edits = append(f.Edits, e)
 		return err
 	case key == "withoutProxy" && !clientPattern.MatchString(name.Text):
 		return errorAt(item.Line, "each withoutProxy entry must be NAMESPACE/WORKLOAD or NAMESPACE/*")

@@ -11,6 +11,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
 )
 
+const currentHeader = "apiVersion: mesh-audit/v1alpha2\nkind: AcceptedChange\nreason: Retired.\n"
+
 const header = "apiVersion: mesh-audit/v1alpha1\nkind: AcceptedChange\nreason: Retired.\n"
 
 func TestParseErrors(t *testing.T) {
@@ -36,6 +38,54 @@ func TestParseErrors(t *testing.T) {
 	} {
 		if _, err := accept.Parse("a.yaml", []byte(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", text, err, want)
+		}
+	}
+}
+
+func TestParseErrorsOfCurrentVersion(t *testing.T) {
+	for text, want := range map[string]string{
+		header + "growth: [{measure: proxy, bytes: 1}]":                    "a.yaml:1: apiVersion must be mesh-audit/v1alpha2",
+		strings.Replace(header, "alpha1", "alpha3", 1):                     "a.yaml:1: apiVersion must be mesh-audit/v1alpha2",
+		currentHeader + "growth: [{bytes: 1}]":                             "a.yaml:4: measure must be",
+		currentHeader + "growth:\n- measure: total\n  bytes: 1kB":          "a.yaml:6: bytes must be",
+		currentHeader + "growth: [{measure: total, bytes: 1, causes: []}]": "a.yaml:4: causes must be",
+		currentHeader + "edits: [{name: a}]":                               "a.yaml:4: each edit needs",
+		currentHeader + "edits: [{name: a, digests: [b]}]":                 "a.yaml:1: the file accepts nothing",
+	} {
+		if _, err := accept.Parse("a.yaml", []byte(text)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q", text, err, want)
+		}
+	}
+}
+
+func TestGrowthEntryCoversOnlyItsOwnPart(t *testing.T) {
+	for entry, want := range map[string]int64{
+		"measure: proxy, bytes: 1200":                                   1200,
+		"measure: proxy, bytes: 1000":                                   0,
+		"measure: proxy, bytes: 1000, causes: [StatefulSet/data/kafka]": 1000,
+		"measure: proxy, bytes: 900, causes: [StatefulSet/data/kafka]":  0,
+		"measure: proxy, bytes: 1200, causes: [StatefulSet/data/other]": 0,
+		"measure: proxy, bytes: 1200, namespaces: [shop]":               1200,
+		"measure: proxy, bytes: 1200, namespaces: [data]":               0,
+		"measure: newProxy, bytes: 1200":                                0,
+	} {
+		d := &result.Diff{
+			Inputs: []result.Input{
+				{ID: "i1", Head: result.Ref{Kind: "StatefulSet", Namespace: "data", Name: "kafka"}},
+				{ID: "i2", Head: result.Ref{Kind: "ServiceEntry", Namespace: "data", Name: "mail"}},
+			},
+			Overruns: []result.Overrun{{
+				Measure: result.MeasureProxy, Workload: "shop/web", Bytes: result.Growth{Base: 5000, Head: 6200},
+				BytesByInput: map[string]int64{"i1": 1000, "i2": 200},
+			}},
+		}
+		file, err := accept.Parse("a.yaml", []byte(currentHeader+"growth: [{"+entry+"}]"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		accept.Apply(d, []*accept.File{file}, filepath.ToSlash)
+		if got := d.Overruns[0].AcceptedBytes; got != want {
+			t.Errorf("%s: covers %d bytes, want %d", entry, got, want)
 		}
 	}
 }
@@ -89,7 +139,11 @@ func TestFileNames(t *testing.T) {
 func FuzzParse(f *testing.F) {
 	f.Add(header + "requests:\n- {host: a, port: 80, path: /a, method: GET, from: a/b}\nunanalyzed: [a]\nwithoutProxy: [a/*]")
 	f.Add(header + "environments: [a]\nrequests: [{host: a, only: [/], outcome: b}]\nunanalyzed: [{name: a, message: b}]\nrejected: [a]")
+	f.Add(currentHeader + "growth: [{measure: proxy, bytes: 9, causes: [a], namespaces: b}]\nedits: [{name: a, digests: [0123, 1e5]}]")
 	withoutLines := func(file *accept.File) *accept.File {
+		for i := range file.Growth {
+			file.Growth[i].Line = 0
+		}
 		for i := range file.Requests {
 			file.Requests[i].Line = 0
 		}

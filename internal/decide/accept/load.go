@@ -21,22 +21,33 @@ import (
 //
 // With a base revision, only the entries that the head adds count, or all entries of a file with a new reason.
 // A head revision cannot have a file that --accept has just written, so the uncommitted files on disk count as well.
+//
+// Without a base revision, an entry counts only with the edits that its file records. If a file records none, it counts
+// until it is committed.
 func Load(ctx context.Context, dir, base, head string, scope Scope) ([]*File, error) {
 	var replaced contents
 	current, err := readDisk(dir)
 	if err != nil {
 		return nil, err
 	}
-	if scope.BaseDir != "" {
-		before, err := readDisk(scope.BaseDir)
-		if err != nil {
-			return nil, err
-		}
+	inRepository := ""
+	if scope.BaseDir == "" && (base != "" || len(current) > 0) {
+		inRepository = input.NewPlaces(ctx).At(result.Source{File: dir}).File
+	}
+	hasBase := scope.BaseDir != "" || base != "" && inRepository != ""
+	var uncommitted contents // nil if Git does not know the files
+	switch {
+	case scope.BaseDir != "":
+		var before contents
+		before, err = readDisk(scope.BaseDir)
 		current, replaced = current.since(before), before.since(current)
-	} else if inRepository := input.NewPlaces(ctx).At(result.Source{File: dir}).File; base != "" && inRepository != "" {
-		if current, replaced, err = changedFiles(ctx, inRepository, base, head, current); err != nil {
-			return nil, err
-		}
+	case hasBase:
+		current, replaced, err = changedFiles(ctx, inRepository, base, head, current)
+	case inRepository != "":
+		uncommitted, _, err = changedFiles(ctx, inRepository, "HEAD", "", current)
+	}
+	if err != nil {
+		return nil, err
 	}
 	var files, merged []*File
 	for name, text := range replaced {
@@ -53,6 +64,8 @@ func Load(ctx context.Context, dir, base, head string, scope Scope) ([]*File, er
 		if err != nil {
 			return nil, err
 		}
+		isCommitted := uncommitted != nil && uncommitted[name] == ""
+		f.needsEdit = !hasBase && (len(f.Edits) > 0 || isCommitted)
 		for _, old := range merged {
 			if old.Reason == f.Reason {
 				f.subtract(old)

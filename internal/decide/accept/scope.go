@@ -69,16 +69,18 @@ func (s Scope) includes(f *File) bool {
 	return len(f.Environments) == 0 || slices.ContainsFunc(f.Environments, func(n Name) bool { return n.Text == s.Environment })
 }
 
-// Merge joins the new files that differ only in their environment, and drops the empty ones.
+// Merge joins the new files that differ only in their environment and edits, and drops the empty ones.
 func Merge(files []*File) (merged []*File) {
 	for _, f := range files {
 		i := slices.IndexFunc(merged, func(m *File) bool {
 			other := *m
 			other.Environments = f.Environments
+			other.Edits = f.Edits
 			return reflect.DeepEqual(&other, f)
 		})
 		if i >= 0 {
 			merged[i].Environments = append(merged[i].Environments, f.Environments...)
+			merged[i].Edits = without(append(merged[i].Edits, f.Edits...), nil)
 		} else if !f.Empty() {
 			merged = append(merged, f)
 		}

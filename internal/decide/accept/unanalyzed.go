@@ -125,9 +125,7 @@ func editsOf(d *result.Diff) string {
 	for i := range inputs {
 		switch in := &inputs[i]; {
 		case in.Kind != result.InputObject:
-			for _, istiod := range d.Head.Mesh.ControlPlanes {
-				edits = append(edits, effect.Digest(istiod.Revision, istiod.Version, istiod.Flags, istiod.MeshConfig))
-			}
+			edits = append(edits, istiodDigests(d)...)
 		case !isRoutine(in):
 			edits = append(edits, namesOf(cmp.Or(in.DigestOf, in.Ref()))[1]+" "+in.Digest)
 		}

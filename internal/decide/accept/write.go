@@ -30,9 +30,11 @@ func (f *File) Cover(d *result.Diff, fails func(*result.CallChange) bool, paths 
 		return false // a retry will give other results
 	}
 	groups, allowed, routes, added := d.ClientsByGroup(), allowedByCall(d), newRoutes(d), &File{}
+	causes := &causeSet{ids: map[string]bool{}}
 	for i := range d.Calls {
 		if c := &d.Calls[i]; c.Accepted == nil && isAcceptable(c) && fails(c) {
 			added.Requests = append(added.Requests, entriesFor(d, c, groups[c.ClientGroup], allowed[i], routes[hostOf(c)])...)
+			causes.add(causesOf(d, c))
 		}
 	}
 	for _, u := range unanalyzedOf(d, paths) {
@@ -43,16 +45,21 @@ func (f *File) Cover(d *result.Diff, fails func(*result.CallChange) bool, paths 
 	for i := range d.Gone {
 		if gone := &d.Gone[i]; gone.WithoutProxy > 0 && gone.Accepted == nil {
 			added.WithoutProxy = append(added.WithoutProxy, Name{Text: gone.WorkloadName()})
+			causes.add(gone.Inputs)
 		}
 	}
 	for _, w := range d.Unenrolled {
 		if w.Accepted == nil {
 			added.WithoutProxy = append(added.WithoutProxy, Name{Text: w.Name})
+			causes.add(nil)
 		}
 	}
+	added.Growth = growthEntries(d, causes)
 	added.subtract(f)
 	f.Requests, f.Unanalyzed = append(f.Requests, added.Requests...), append(f.Unanalyzed, added.Unanalyzed...)
 	f.WithoutProxy = append(f.WithoutProxy, added.WithoutProxy...)
+	f.Growth = append(f.Growth, added.Growth...)
+	f.Edits = without(append(f.Edits, causes.edits(d)...), nil)
 	return !added.Empty()
 }
 
@@ -126,9 +133,11 @@ func (f *File) Marshal() ([]byte, error) {
 		Unanalyzed   []any     `yaml:"unanalyzed,omitempty"`
 		WithoutProxy []any     `yaml:"withoutProxy,omitempty"`
 		Rejected     []any     `yaml:"rejected,omitempty"`
+		Growth       []Growth  `yaml:"growth,omitempty"`
+		Edits        []Edit    `yaml:"edits,omitempty"`
 	}{
-		result.APIVersion, kind, f.Reason, texts(f.Environments), texts(f.Inputs),
-		f.Requests, texts(f.Unanalyzed), texts(f.WithoutProxy), texts(f.Rejected),
+		currentVersion, kind, f.Reason, texts(f.Environments), texts(f.Inputs),
+		f.Requests, texts(f.Unanalyzed), texts(f.WithoutProxy), texts(f.Rejected), f.Growth, f.Edits,
 	})
 	return []byte(text.String()), errors.Join(err, encoder.Close())
 }

@@ -1,12 +1,11 @@
 package gate
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"strconv"
 	"strings"
-
-	"github.com/mesh-audit/mesh-audit/audit/result"
 )
 
 var limitUnits = []struct {
@@ -17,25 +16,18 @@ var limitUnits = []struct {
 	{"KiB", 1 << 10}, {"MiB", 1 << 20}, {"GiB", 1 << 30}, {"kB", 1e3}, {"KB", 1e3}, {"MB", 1e6}, {"GB", 1e9}, {"B", 1},
 }
 
-// parseLimit reads "10%", "200KiB", "5MB" or a number of bytes.
-func parseLimit(text string) (func(result.Growth) bool, error) {
-	if strings.HasSuffix(text, "%") {
-		limit, err := parseAmount(text, "%")
-		if err != nil {
-			return nil, err
-		}
-		return func(g result.Growth) bool {
-			if g.Base == 0 {
-				return g.Head > 0
-			}
-			return g.Percent() > limit
-		}, nil
+// setAmount reads "10%", "200KiB", "5MB" or a number of bytes.
+func (l *limit) setAmount(text string) (err error) {
+	l.isPercent = strings.HasSuffix(text, "%")
+	switch {
+	case l.isPercent && l.isCeiling:
+		return errors.New("specify a size, as in size>200kB. To limit growth by a percentage, use bytes>" + text)
+	case l.isPercent:
+		l.amount, err = parseAmount(text, "%")
+	default:
+		l.amount, err = ParseBytes(text)
 	}
-	limit, err := ParseBytes(text)
-	if err != nil {
-		return nil, err
-	}
-	return func(g result.Growth) bool { return float64(g.Delta()) > limit }, nil
+	return err
 }
 
 // ParseBytes reads "200KiB", "5MB" or a number of bytes.

@@ -20,6 +20,8 @@ func withoutAssumed(d *result.Diff) *result.Diff {
 	out := *d
 	out.Groups = slices.DeleteFunc(slices.Clone(d.Groups), func(g result.DiffGroup) bool { return g.AssumedFor != "" })
 	out.Findings.New = slices.DeleteFunc(slices.Clone(d.Findings.New), func(f result.Finding) bool { return f.Assumed })
+	isAssumed := func(g result.ProxyGrowth) bool { return g.AssumedFor != "" }
+	out.Summary.Memory.Grown = slices.DeleteFunc(slices.Clone(d.Summary.Memory.Grown), isAssumed)
 	if len(out.Groups) == 0 {
 		out.Order = result.Order{}
 	}
@@ -47,7 +49,7 @@ func withoutAssumed(d *result.Diff) *result.Diff {
 // assumedObstacle explains why a condition that no real proxy matches might match for the workloads that the input lacks.
 func (c *Condition) assumedObstacle(d *result.Diff) effect.Message {
 	position := slices.IndexFunc(d.Gaps, func(gap result.Gap) bool { return gap.Code == unseen.PodListenersCode })
-	if position >= 0 && c.limitsGrowth() {
+	if position >= 0 && c.limit != nil {
 		return effect.Problem("%s%s", reason.Subject(d.Gaps[position].Object), d.Gaps[position].Text).Next(unseen.SupplyWorkloads)
 	}
 	if d.Summary.AssumedSidecars == 0 {

@@ -10,8 +10,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
-	"github.com/mesh-audit/mesh-audit/internal/resource/unseen"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
@@ -32,20 +30,22 @@ type Condition struct {
 	text    string
 	subject subject
 	match   func(*result.Diff) string // why the condition matches, or empty if it does not
+	limit   *limit                    // nil unless it limits a size
+	implied bool                      // see Effective
 }
 
-func (c *Condition) limitsGrowth() bool {
-	return c.subject == proxySize || c.subject == proxyMemory || c.subject == totalConfig
-}
-
-var namedConditions = []Condition{
+var namedConditions = []struct {
+	text    string
+	subject subject
+	match   func(*result.Diff) string
+}{
 	{"lost", requests, func(d *result.Diff) string {
 		return join(requestsTo(d, effect.IsLost, "will fail"),
 			count(d.Summary.WithoutProxy, "workload will run without a proxy", "workloads will run without a proxy"),
 			count(d.Summary.Rejected, "setting makes Envoy reject its configuration", "settings make Envoy reject its configuration"))
 	}},
 	{"unreachable", requests, func(d *result.Diff) string {
-		return requestsTo(d, func(c *result.CallChange) bool { return c.Declaration != nil }, "do not work as the change declares")
+		return join(requestsTo(d, isDeclared, "do not work as the change declares"), mistakesText(d))
 	}},
 	{"rerouted", requests, func(d *result.Diff) string {
 		bypasses := func(c *result.CallChange) bool { return c.BypassedGateway != "" }
@@ -77,60 +77,26 @@ var namedConditions = []Condition{
 	{"never", proxyConfig, func(*result.Diff) string { return "" }},
 }
 
-// Parse reads the name of a condition, bytes>AMOUNT, memory>AMOUNT or istiod>AMOUNT. AMOUNT is a percentage or a size.
+// Parse reads the name of a condition, or a limit such as bytes>10% or size>40kB.
 func Parse(text string) (Condition, error) {
 	for _, c := range namedConditions {
 		if c.text == text {
-			return c, nil
+			return Condition{text: c.text, subject: c.subject, match: c.match}, nil
 		}
 	}
-	measure, limit, found := strings.Cut(text, ">")
-	if !found || measure != "bytes" && measure != "memory" && measure != "istiod" {
-		return Condition{}, errors.New("use " + strings.Join(Names(), ", ") + ", bytes>10%, bytes>200KiB, memory>10% or istiod>5%")
+	name, amount, found := strings.Cut(text, ">")
+	measured, isLimit := limitSubjects[name]
+	if !found || !isLimit {
+		return Condition{}, errors.New("use " + strings.Join(Names(), ", ") + ", size>200kB, bytes>10%, bytes>200KiB, memory>10% or istiod>5%")
 	}
-	exceeds, err := parseLimit(limit)
-	if err != nil {
+	l := &limit{condition: text, subject: measured, isCeiling: name == "size"}
+	if err := l.setAmount(amount); err != nil {
 		return Condition{}, err
 	}
-	if measure == "memory" {
-		return Condition{text, proxyMemory, func(d *result.Diff) string {
-			for _, most := range []result.ProxyGrowth{d.Summary.Memory.MostPercent, d.Summary.Memory.MostBytes} {
-				if exceeds(most.Bytes) {
-					return memoryGrowthText(most)
-				}
-			}
-			return ""
-		}}, nil
-	}
-	if measure == "istiod" {
-		return Condition{text, totalConfig, func(d *result.Diff) string {
-			if total := d.Summary.Istiod; exceeds(total) {
-				return "the total configuration that istiod sends " + growthText(total)
-			}
-			return ""
-		}}, nil
-	}
-	return Condition{text, proxySize, func(d *result.Diff) string {
-		var most *result.DiffGroup
-		for i := range d.Groups {
-			if group := &d.Groups[i]; exceeds(group.Growth()) && (most == nil || group.Growth().Percent() > most.Growth().Percent()) {
-				most = group
-			}
-		}
-		if most == nil {
-			return ""
-		}
-		if most.AssumedFor != "" {
-			return "the configuration of " + unseen.Sidecars([]string{most.AssumedFor}, 1) + " " + growthText(most.Growth())
-		}
-		_, workload, _ := strings.Cut(most.Workload, "/")
-		return "the configuration of " + most.Namespace + "/" + cmp.Or(workload, most.Proxies[0]) + " " + growthText(most.Growth())
-	}}, nil
+	return Condition{text: text, subject: measured, match: l.match, limit: l}, nil
 }
 
-func growthText(size result.Growth) string {
-	return fmt.Sprintf("grows by %s (%+.1f%%) to %s", textui.Bytes(size.Delta()), size.Percent(), textui.Bytes(size.Head))
-}
+func isDeclared(c *result.CallChange) bool { return c.Declaration != nil }
 
 // Names lists the conditions that take no amount.
 func Names() (names []string) {
@@ -143,13 +109,6 @@ func Names() (names []string) {
 // CanFail reports whether the user chose a condition that can match.
 func CanFail(conditions []Condition) bool {
 	return slices.ContainsFunc(conditions, func(c Condition) bool { return c.text != "never" })
-}
-
-// ExceedsSize reports whether a limit on the size of proxy configuration matches.
-func ExceedsSize(d *result.Diff, conditions []Condition) bool {
-	return slices.ContainsFunc(conditions, func(c Condition) bool {
-		return (c.subject == proxySize || c.subject == totalConfig) && c.match(withoutAssumed(d)) != ""
-	})
 }
 
 // NeedsVerifiedOrder reports whether a condition requires tracing every step of the rollout.
@@ -214,7 +173,9 @@ func differences(d *result.Diff) string {
 		count(d.Summary.IdleAdded, "idle workload gains a proxy", "idle workloads gain a proxy"),
 		count(d.Summary.IdleRemoved, "idle workload loses its proxy", "idle workloads lose their proxies"),
 		count(changed, "request has a different outcome", "requests have a different outcome"),
-		count(d.Summary.Unknown, "changed resource has an unknown effect", "changed resources have an unknown effect"))
+		count(d.Summary.Unknown, "changed resource has an unknown effect", "changed resources have an unknown effect"),
+		requestsTo(d, func(c *result.CallChange) bool { return c.Fate == result.CallUnreachable }, "do not work as the change declares"),
+		mistakesText(d))
 }
 
 // count returns a number with its phrase, or nothing for zero.
@@ -230,13 +191,4 @@ func count(n int, singular, plural string) string {
 
 func join(phrases ...string) string {
 	return strings.Join(slices.DeleteFunc(phrases, func(p string) bool { return p == "" }), "; ")
-}
-
-// memoryGrowthText gives the difference if rounding would hide it.
-func memoryGrowthText(g result.ProxyGrowth) string {
-	before, after := textui.Memory(g.Bytes.Base), textui.Memory(g.Bytes.Head)
-	if before == after {
-		return fmt.Sprintf("the proxy memory of %s grows by %s, to %s", g.Workload, textui.Memory(g.Bytes.Delta()), after)
-	}
-	return fmt.Sprintf("the proxy memory of %s grows from %s to %s", g.Workload, before, after)
 }

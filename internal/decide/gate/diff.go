@@ -44,6 +44,9 @@ func Decide(d *result.Diff, conditions []Condition) (decision Decision) {
 			decision.Gates = append(decision.Gates, result.Gate{Condition: c.text, Result: result.GateFailed, Reason: match})
 			continue
 		}
+		if c.implied {
+			continue
+		}
 		obstacles := reasons.MarkObstacles(c.text)
 		for _, missing := range c.missingInputs(open) {
 			reasons = reasons.WithMissingInput(missing)
@@ -110,6 +113,9 @@ func (c *Condition) missingInputs(d *result.Diff) (missing []result.DiffReason) 
 		}
 	}
 	add(result.ReasonNeedsWorkloads, c.assumedObstacle(d))
+	if len(missing) > 0 { // the growth of an assumed sidecar can be accepted
+		missing[0].Acceptable = slices.ContainsFunc(d.Overruns, func(o result.Overrun) bool { return o.Condition == c.text && o.Accepted == nil })
+	}
 	removesEveryProxy := effect.HasRealProxies(d) && !effect.KeepsProxy(&d.Summary) && d.Summary.Added+d.Summary.IdleAdded == 0
 	isFullyRead := !hasUnread(d.Diagnostics, d.Gaps) // an unread workload only looks removed
 	switch {

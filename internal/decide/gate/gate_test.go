@@ -74,7 +74,7 @@ func TestSingleMesh(t *testing.T) {
 
 // FuzzParse checks that no accepted condition matches an unchanged mesh.
 func FuzzParse(f *testing.F) {
-	for _, seed := range []string{"any", "bytes>10%", "istiod>0.5MiB", "istiod>-1", "bytes>NaN"} {
+	for _, seed := range []string{"any", "bytes>10%", "istiod>0.5MiB", "istiod>-1", "size>1B", "bytes>NaN"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

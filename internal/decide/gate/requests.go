@@ -11,7 +11,7 @@ func Blocks(conditions []Condition) func(*result.CallChange) bool {
 	return func(call *result.CallChange) bool {
 		alone := &result.Diff{Calls: []result.CallChange{*call}}
 		return len(conditions) == 0 || slices.ContainsFunc(conditions, func(c Condition) bool {
-			return c.subject == requests && (call.Fate == result.CallUnjudged || c.match(alone) != "")
+			return c.subject == requests && (call.Fate == result.CallUnjudged && !c.implied || c.match(alone) != "")
 		})
 	}
 }

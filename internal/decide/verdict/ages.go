@@ -97,6 +97,9 @@ func (o Options) unknownAgeGap(contest *precedence.Contest, worse *result.Diff) 
 				effect.Wording(problem)).
 			Next("Remove the conflict, or add --on with the cluster or its snapshot."))
 	gap.Blocks = result.BlocksAll
+	if gate.Decide(worse, gate.Listed(o.Conditions)).Result == result.GatePassed { // an implied condition makes no check incomplete
+		gap.Blocks = ""
+	}
 	gap.Digest = accept.TrialDigest(gap.Code, worse)
 	return gap
 }

@@ -57,6 +57,10 @@ func (r runner) check(ctx context.Context, name string, part settings.Part, skip
 // readAndAnalyze returns an environment's report, and records the other facts about it in c.
 func (r runner) readAndAnalyze(ctx context.Context, e *settings.Environment, c *Check) (*result.Diff, error) {
 	sides := &e.Sides
+	c.HasDefaultConditions = r.IsJob && len(e.FailOn) == 0
+	if c.HasDefaultConditions {
+		e.FailOn = []string{gate.DefaultConditions}
+	}
 	o, err := r.optionsFor(ctx, e)
 	if err != nil {
 		return nil, err
@@ -212,5 +216,5 @@ func parseConditions(values []string) (conditions []gate.Condition, err error) {
 			conditions = append(conditions, condition)
 		}
 	}
-	return conditions, nil
+	return gate.Effective(conditions), nil
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/input"
 	"github.com/mesh-audit/mesh-audit/internal/load/overlay"
 	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
+	"github.com/mesh-audit/mesh-audit/internal/predict/diff"
 	"github.com/mesh-audit/mesh-audit/internal/resource/edits"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
@@ -120,14 +121,22 @@ func (o Options) compareAsIs(ctx context.Context, base, head *input.Mesh) (_ *re
 	}
 	d.Filter = o.Filter
 	d.Findings = linted.Findings
+	d.Gaps = append(d.Gaps, gate.MemoryGaps(d)...)
+	d.Overruns = gate.Overruns(d, o.Conditions)
 	o.applyAccepted(d, head)
+	if d.LargeGrowth == nil && len(d.Overruns) > 0 {
+		d.ExcessGrowth = diff.GrowthOf(d, after.Audit, gate.InOpenOverrun(d))
+	}
 	return d, dependsOnReadiness, nil
 }
 
 func (o Options) applyAccepted(d *result.Diff, head *input.Mesh) (unused []result.Warning) {
 	files := accept.UpgradeIdleClients(o.Accepted, d, head.Snapshot, o.Sides.Traffic, o.Paths)
 	files = accept.FollowAssumedGateways(files, d, head.Snapshot)
-	return accept.Apply(d, accept.UpgradeGateways(files, d, head.Snapshot, o.Paths), o.Paths)
+	unused = accept.Apply(d, accept.UpgradeGateways(files, d, head.Snapshot, o.Paths), o.Paths)
+	gate.SettleOverruns(d, o.Conditions)
+	gate.MarkMistakes(d)
+	return unused
 }
 
 func (o Options) showStage(stage string, done, total int) {

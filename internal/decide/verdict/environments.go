@@ -22,6 +22,8 @@ type PlanOptions struct {
 	Filter      string
 	ByNamespace bool
 	LintRules   []string
+	// IsJob reports a CI job, which gets gate.DefaultConditions if it selects none.
+	IsJob bool
 	// Reason is not empty to accept the results.
 	Reason string
 

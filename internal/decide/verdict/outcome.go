@@ -40,6 +40,8 @@ type Check struct {
 	// AcceptedDir has the accepted changes. HasAccepted reports that the change adds or edits one.
 	AcceptedDir string
 	HasAccepted bool
+	// HasDefaultConditions reports a job that selects no conditions.
+	HasDefaultConditions bool
 	// Accepted is the file to write, if PlanOptions.Reason is set.
 	Accepted *accept.File
 

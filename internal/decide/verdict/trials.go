@@ -13,7 +13,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/load/input"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
-	"github.com/mesh-audit/mesh-audit/internal/resource/edits"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 	"github.com/mesh-audit/mesh-audit/internal/results/reason"
 )
@@ -77,7 +76,8 @@ func (o Options) runTrials(ctx context.Context, base, head *input.Mesh, d *resul
 	if o.try(d, values.Resolves).Result != result.GatePassed {
 		return nil
 	}
-	o.skipsLint = !gate.NeedsFindings(o.Conditions) && !edits.NoShortcuts
+	o.Conditions = gate.Listed(o.Conditions)
+	o.skipsLint = !gate.NeedsFindings(o.Conditions) // under an assumption, a finding proves no mistake
 	var gaps []result.Gap
 	passed := map[[2]string]bool{} // by the digests of a preview
 	if digests, ok := values.PreviewDefaults(ctx, d.Inputs); ok {

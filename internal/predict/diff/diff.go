@@ -281,11 +281,12 @@ func (c *comparer) finish() {
 			ID: ids[p.index], Kind: p.head.Kind, Namespace: p.head.Namespace, Workload: p.head.Workload, Proxies: p.names,
 			BaseScope: c.base.scopes[p.base.Scope].Text, HeadScope: c.head.scopes[p.head.Scope].Text,
 			BaseBytes: p.base.Bytes, HeadBytes: p.head.Bytes, Was: p.was, Cluster: p.head.Cluster, Idle: p.running() == 0,
-			AssumedFor: p.assumedFor,
+			AssumedFor: p.assumedFor, BaseAssumed: p.baseAssumed, HeadAssumed: p.headAssumed,
 		})
 	}
 	out.Summary.Memory = compareMemory(c.base.Audit, c.head.Audit)
 	out.Summary.Istiod = result.Growth{Base: c.base.Mesh.Totals.Bytes, Head: c.head.Mesh.Totals.Bytes}
+	out.Summary.AssumedGateways = result.Growth{Base: c.base.assumedGatewayBytes(), Head: c.head.assumedGatewayBytes()}
 	slices.SortFunc(c.entries, func(x, y *entry) int { return xdslist.CompareChanges(&x.change, &y.change) })
 	audiences, counted := map[string]int{}, map[[2]string]bool{}
 	out.Changes = slices.Grow(out.Changes, len(c.entries))

@@ -18,7 +18,7 @@ type pair struct {
 	idle       int    // number of names that are idle pods
 	assumedFor string // see result.Proxy; an assumed sidecar has a pair of its own
 
-	isAssumedGateway bool
+	baseAssumed, headAssumed bool // see result.DiffGroup
 }
 
 func (p *pair) running() int { return len(p.names) - p.idle }
@@ -100,9 +100,10 @@ func (m *matcher) add(base, head *result.Proxy) {
 		i = len(m.pairs)
 		m.index[key] = i
 		m.pairs = append(m.pairs, pair{base: key.base, head: key.head, was: base.Name, assumedFor: key.assumedFor})
-		m.pairs[i].isAssumedGateway = head.AssumedGateway
 	}
 	m.pairs[i].names = append(m.pairs[i].names, head.Name)
+	m.pairs[i].baseAssumed = base.AssumedGateway
+	m.pairs[i].headAssumed = head.AssumedGateway
 	if head.Idle {
 		m.pairs[i].idle++
 	}

@@ -23,13 +23,18 @@ func compareMemory(base, head *result.Audit) (out result.MemoryChange) {
 	}
 	before := map[workloadKey]int64{}
 	wasUnpriced := map[workloadKey]bool{}
+	out.BaseIsAssumed = !slices.ContainsFunc(base.Proxies, func(p result.Proxy) bool { return !p.AssumedGateway && p.AssumedFor == "" })
 	for i := range base.Proxies {
+		if base.Proxies[i].AssumedGateway {
+			continue
+		}
 		k := key(base, &base.Proxies[i])
 		if base.Proxies[i].Memory.UnpricedFilters {
 			wasUnpriced[k] = true
 		}
 		before[k] = max(before[k], base.Proxies[i].Memory.StartBytes)
 	}
+	positions := map[string]int{} // in out.Grown, by workload
 	for i := range head.Proxies {
 		p := &head.Proxies[i]
 		growth := result.Growth{Base: before[key(head, p)], Head: p.Memory.StartBytes}
@@ -37,11 +42,18 @@ func compareMemory(base, head *result.Audit) (out result.MemoryChange) {
 		if p.Memory.UnpricedFilters && wasPriced && !p.Idle {
 			out.NewlyUnpriced++
 		}
-		if growth.Base == 0 || growth.Percent() <= out.MostPercent.Bytes.Percent() && growth.Delta() <= out.MostBytes.Bytes.Delta() {
+		if growth.Base == 0 || growth.Delta() <= 0 || p.AssumedGateway {
 			continue
 		}
 		_, workload, _ := strings.Cut(p.Workload, "/")
 		grown := result.ProxyGrowth{Workload: result.InCluster(p.Namespace+"/"+cmp.Or(workload, p.Name), p.Cluster), Bytes: growth}
+		grown.AssumedFor = p.AssumedFor
+		if at, isListed := positions[grown.Workload]; !isListed {
+			positions[grown.Workload] = len(out.Grown)
+			out.Grown = append(out.Grown, grown)
+		} else if growth.Delta() > out.Grown[at].Bytes.Delta() {
+			out.Grown[at] = grown
+		}
 		if growth.Percent() > out.MostPercent.Bytes.Percent() {
 			out.MostPercent = grown
 		}

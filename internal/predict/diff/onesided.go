@@ -28,6 +28,7 @@ func (c *comparer) oneSided(list []*result.Proxy, has, lacks *side) []result.One
 			index[p.Group] = i
 			one := result.OneSided{Kind: p.Kind, Namespace: p.Namespace, Workload: p.Workload, Bytes: has.groups[p.Group].Bytes, Cluster: p.Cluster}
 			one.Idle = p.Idle
+			one.AssumedGateway = p.AssumedGateway
 			if p.Workload != "" {
 				one.Left = left[workloadOf(has.Audit, p)]
 			}

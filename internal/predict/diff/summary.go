@@ -12,7 +12,7 @@ func (c *comparer) count(p *pair) {
 		}
 		return
 	}
-	if p.isAssumedGateway && c.hasRealGateway {
+	if p.headAssumed && c.hasRealGateway {
 		if p.changed {
 			s.AssumedGatewaysChanged++
 		}
@@ -26,7 +26,11 @@ func (c *comparer) count(p *pair) {
 	if p.running() == 0 {
 		return
 	}
-	isFirst := s.Proxies == 0
+	s.Proxies += p.running()
+	if p.baseAssumed || p.headAssumed { // its size is only a lower bound
+		return
+	}
+	isFirst := s.MostGrowth == result.Growth{}
 	growth := result.Growth{Base: p.base.Bytes.Total, Head: p.head.Bytes.Total}
 	if isFirst || growth.Percent() < s.LeastGrowth.Percent() {
 		s.LeastGrowth = growth
@@ -34,7 +38,16 @@ func (c *comparer) count(p *pair) {
 	if isFirst || growth.Percent() > s.MostGrowth.Percent() {
 		s.MostGrowth = growth
 	}
-	s.Proxies += p.running()
+}
+
+// assumedGatewayBytes returns the part of the mesh's total that belongs to assumed gateways.
+func (s *side) assumedGatewayBytes() (total int64) {
+	for i := range s.Proxies {
+		if p := &s.Proxies[i]; p.AssumedGateway && !p.Idle {
+			total += s.groups[p.Group].Bytes.Total
+		}
+	}
+	return total
 }
 
 func (c *comparer) countChanges() {

@@ -54,10 +54,25 @@ func (l List) WithMatch(d *result.Diff, condition, text string) List {
 	if matchesFailure {
 		l.markDeciding(isFailure)
 	}
-	isRejection := condition == "lost" && d.Summary.Rejected > 0 // --accept writes no entry for it
 	return append(l, result.DiffReason{
-		Kind: result.ReasonCondition, Condition: condition, Text: text, Decides: true, Acceptable: matchesOutcomes(condition) && !isRejection,
+		Kind: result.ReasonCondition, Condition: condition, Text: text, Decides: true, Acceptable: isAcceptable(d, condition),
 	})
+}
+
+// isAcceptable reports whether --accept can cover all that a condition matches. It writes no entry for a rejection or a lint finding.
+func isAcceptable(d *result.Diff, condition string) bool {
+	switch condition {
+	case "lost":
+		return d.Summary.Rejected == 0
+	case "unreachable":
+		return len(Mistakes(d)) == 0
+	}
+	return matchesOutcomes(condition) || slices.ContainsFunc(d.Overruns, func(o result.Overrun) bool { return o.Condition == condition })
+}
+
+// Mistakes returns the new lint findings that match --fail-on unreachable, most severe first.
+func Mistakes(d *result.Diff) []result.Finding {
+	return slices.DeleteFunc(slices.Clone(d.Findings.New), func(f result.Finding) bool { return !f.Mistake })
 }
 
 // MarkObstacles marks and returns the unknowns that leave a condition undecided. Call it only if the condition does not match.

@@ -5,7 +5,6 @@ import (
 	"embed"
 	"regexp"
 	"runtime/debug"
-	"slices"
 	"strings"
 	"text/template"
 
@@ -13,7 +12,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/lib/shell"
 	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
-	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 )
 
 // CISystems are the values of --ci.
@@ -71,29 +69,15 @@ func ownCommit() string {
 	return buildCommit
 }
 
-// lacksConditions reports whether an existing settings file has an environment without "fail-on". The job must then set it.
-func lacksConditions(root string) bool {
-	name := ExistingSettings(root)
-	file, _ := settings.Load(name) // init has reported any error
-	environments := file.Environments()
-	if len(environments) == 0 {
-		environments = []string{""}
-	}
-	return name != "" && slices.ContainsFunc(environments, func(environment string) bool {
-		selected, _ := file.Select(environment)
-		return len(selected.Values("fail-on")) == 0
-	})
-}
-
 // Jobs returns a CI configuration that checks every environment in the settings file. version is that of this binary.
 func (r *Repository) Jobs(system, version string) File {
 	root := r.Root
 	job := struct {
 		pin
-		Submodules, Included, FailOn bool
-		Render                       string // a YAML scalar
-		Repository                   string // that publishes mesh-audit
-	}{pin: pinOf(version, ownCommit()), Submodules: exists(slashpath.Join(root, ".gitmodules")), FailOn: lacksConditions(root)}
+		Submodules, Included bool
+		Render               string // a YAML scalar
+		Repository           string // that publishes mesh-audit
+	}{pin: pinOf(version, ownCommit()), Submodules: exists(slashpath.Join(root, ".gitmodules"))}
 	job.Repository = project.Repository
 	next := "Merge the job with the settings file."
 	if r.Generator != "" {

@@ -1,6 +1,23 @@
 package setup
 
-import "testing"
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+func TestManualShowsTheGeneratedWorkflow(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/ci.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, rest, _ := strings.Cut(string(page), "```yaml\n")
+	shown, _, _ := strings.Cut(rest, "```")
+	repository := &Repository{Root: t.TempDir()}
+	if want := repository.Jobs("github", "v0.1.0").Text; shown != want {
+		t.Errorf("docs/ci.md starts with:\n%s\nbut init writes:\n%s", shown, want)
+	}
+}
 
 func TestPin(t *testing.T) {
 	const commit = "0123456789abcdef0123456789abcdef01234567"

@@ -118,7 +118,7 @@ func (t *trial) check(ctx context.Context, sides input.Sides) (*result.Diff, err
 		return nil, errors.New("init does not read a cluster")
 	}
 	request := settings.Request{Values: settings.Values{Sides: sides}, Proposed: t.settings, Environment: t.environment, NoSavedTraffic: true}
-	request.FailOn = []string{"lost"} // the job sets it, unless the settings have conditions
+	request.FailOn = []string{"lost"} // every job has this condition
 	plan, err := settings.Open(ctx, request)
 	if err != nil {
 		return nil, err

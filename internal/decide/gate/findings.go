@@ -1,0 +1,164 @@
+package gate
+
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
+	"github.com/mesh-audit/mesh-audit/internal/results/reason"
+)
+
+// The lint rules that have a special effect on a comparison.
+const (
+	ruleUnexposedPort  = "MA1008"
+	ruleSelectsNothing = "MA2015"
+	ruleNeedsWaypoint  = "MA2030"
+	ruleProxyMemory    = "MA4006"
+)
+
+// MarkMistakes finds the new lint findings that match "unreachable". Call it after the accepted changes are applied.
+//
+// A mistake is a finding that rests on no assumption, and is one of these:
+//   - An error of an added resource. For the edits of other resources, the comparison of requests decides.
+//   - A policy that stops selecting its pods, while access to them opens.
+//   - A rule or filter that stops applying, because workloads move to ambient mode.
+func MarkMistakes(d *result.Diff) {
+	if len(d.Findings.New) == 0 {
+		return
+	}
+	e := editsOf(d)
+	decided := e.decidedOtherwise()
+	for i := range d.Findings.New {
+		f := &d.Findings.New[i]
+		f.Mistake = isProven(f) && !decided[inventory.KeyOf(f.Object)] &&
+			(e.isBrokenAddition(f) || e.isDisabledPolicy(f) || e.isLostInAmbientMode(f))
+	}
+}
+
+func mistakesText(d *result.Diff) string {
+	return count(len(reason.Mistakes(d)), "new lint finding proves a mistake", "new lint findings prove mistakes")
+}
+
+// MemoryGaps returns a gap for each proxy that the change takes to within the estimate's error of its memory limit.
+func MemoryGaps(d *result.Diff) (gaps []result.Gap) {
+	for i := range d.Findings.New {
+		f := &d.Findings.New[i]
+		if f.Rule != ruleProxyMemory || !isProven(f) {
+			continue
+		}
+		isAdded := slices.ContainsFunc(d.Inputs, func(in result.Input) bool {
+			return in.Base.IsZero() && inventory.KeyOf(in.Head) == inventory.KeyOf(f.Object)
+		})
+		inheritsLimit := isAdded && f.Field == "" // the change does not choose that limit
+		isFailure := f.Severity == result.SeverityError && (isAdded || FailingRequests(d) > 0)
+		if !inheritsLimit && !isFailure {
+			message := effect.Problem("the proxy of %s/%s might run out of memory.", f.Object.Namespace, f.Object.Name).
+				Next("Raise the proxy's memory limit, or measure its memory with scope --prometheus auto.")
+			gaps = append(gaps, effect.Unknown("proxy-memory", f.Object, message))
+		}
+	}
+	return gaps
+}
+
+func isProven(f *result.Finding) bool {
+	return !f.Assumed && !f.Unproven && f.Severity != result.SeverityInfo
+}
+
+// edits indexes the inputs of a comparison.
+type edits struct {
+	*result.Diff
+	byID     map[string]*result.Input
+	byObject map[snapshot.Key]*result.Input
+}
+
+func editsOf(d *result.Diff) edits {
+	e := edits{d, map[string]*result.Input{}, map[snapshot.Key]*result.Input{}}
+	for i := range d.Inputs {
+		in := &d.Inputs[i]
+		e.byID[in.ID] = in
+		e.byObject[inventory.KeyOf(in.Ref())] = in
+	}
+	return e
+}
+
+func (e edits) causesOf(c *result.CallChange) (refs []result.Ref) {
+	for _, id := range c.Causes {
+		if in := e.byID[id]; in != nil {
+			refs = append(refs, in.Ref())
+		}
+	}
+	return refs
+}
+
+// decidedOtherwise returns the resources behind the requests and gaps that already block the check, or are accepted.
+// Their findings describe the same problem, so accepting those results must be enough.
+func (e edits) decidedOtherwise() map[snapshot.Key]bool {
+	decided := map[snapshot.Key]bool{}
+	for i := range e.Gaps {
+		if g := &e.Gaps[i]; g.Blocking() && g.Blocks != result.BlocksAccess {
+			decided[inventory.KeyOf(g.Object)] = true
+		}
+	}
+	for i := range e.Calls {
+		c := &e.Calls[i]
+		if c.Accepted == nil && !effect.IsLost(c) && !isDeclared(c) {
+			continue
+		}
+		refs := e.causesOf(c)
+		if isDeclared(c) {
+			refs = append(refs, c.Declaration.Object)
+		}
+		for _, cause := range c.Why {
+			refs = append(refs, cause.Object, cause.Requires)
+		}
+		for _, ref := range refs {
+			decided[inventory.KeyOf(ref)] = true
+		}
+	}
+	return decided
+}
+
+// isBrokenAddition is false for an unexposed port, because the Gateway's other ports can serve its hosts.
+func (e edits) isBrokenAddition(f *result.Finding) bool {
+	in := e.byObject[inventory.KeyOf(f.Object)]
+	isAdded := in != nil && in.Base.IsZero()
+	return isAdded && f.Severity == result.SeverityError && f.Rule != ruleUnexposedPort && !e.isRenamed(f)
+}
+
+// isRenamed reports whether a removed resource had the same finding.
+func (e edits) isRenamed(f *result.Finding) bool {
+	return slices.ContainsFunc(e.Findings.Fixed, func(old result.Finding) bool {
+		in := e.byObject[inventory.KeyOf(old.Object)]
+		isRemoved := in != nil && in.Head.IsZero()
+		return isRemoved && old.Rule == f.Rule && old.Object.Kind == f.Object.Kind && old.Field == f.Field
+	})
+}
+
+func (e edits) isDisabledPolicy(f *result.Finding) bool {
+	if f.Rule != ruleSelectsNothing && f.Rule != ruleNeedsWaypoint || f.Object.Kind == "Telemetry" || e.isRenamed(f) {
+		return false
+	}
+	policy := f.Object
+	isEdited := e.byObject[inventory.KeyOf(policy)] != nil
+	isMeshWide := slices.ContainsFunc(e.Head.Mesh.ControlPlanes, func(p result.ControlPlane) bool { return p.RootNamespace == policy.Namespace })
+	disablesPolicy := func(cause result.Ref) bool {
+		if cause.Kind == policy.Kind { // the policy itself, or its version with another name or namespace
+			return isEdited && (cause.Namespace == policy.Namespace || cause.Name == policy.Name)
+		}
+		changesLabels := effect.IsWorkload(cause.Kind) || cause.Kind == "Pod"
+		return changesLabels && (isMeshWide || cause.Namespace == policy.Namespace)
+	}
+	for i := range e.Calls {
+		if c := &e.Calls[i]; c.Admitted() && c.Accepted == nil && slices.ContainsFunc(e.causesOf(c), disablesPolicy) {
+			return true
+		}
+	}
+	return false
+}
+
+// isLostInAmbientMode is false for a Sidecar, which only limits configuration. Its REGISTRY_ONLY setting has a gap of its own.
+func (e edits) isLostInAmbientMode(f *result.Finding) bool {
+	return f.Rule == ruleNeedsWaypoint && e.Summary.ToAmbient > 0 && f.Object.Kind != "Sidecar"
+}
