@@ -84,7 +84,9 @@ func (c *comparison) assumeInSide(ctx context.Context, r *reading, overrides sna
 		return err
 	case c.On != "":
 		in.Overlay = c.baseRead.files
-		in.Change = c.headRead.files
+		if c.headRead != nil { // a preview has none
+			in.Change = c.headRead.files
+		}
 		placeholder.AddToBase(in)
 	case c.headRead == nil:
 		if c.overlaid != nil {
