@@ -1,6 +1,7 @@
 package accept
 
 import (
+	"iter"
 	"slices"
 	"strings"
 
@@ -63,8 +64,36 @@ func istiodDigests(d *result.Diff) (digests []string) {
 	return digests
 }
 
-// causesOf returns the IDs of the inputs behind a changed request.
+func isNewDependency(c *result.CallChange) bool {
+	return c.Declaration != nil && c.Declaration.Kind == result.NewDependency
+}
+
+// dependencyEdit identifies a new address in a workload. A comparison with a cluster lists no input for that edit.
+func dependencyEdit(c *result.CallChange) Edit {
+	return Edit{Name: namesOf(c.Declaration.Object)[0], Digests: []string{effect.Digest(hostOf(c), c.Call.Port)}}
+}
+
+// editsByID yields the edits of a comparison, each with the ID that causesOf returns for it.
+func editsByID(d *result.Diff) iter.Seq2[string, Edit] {
+	return func(yield func(string, Edit) bool) {
+		for i := range d.Inputs {
+			if in := &d.Inputs[i]; !yield(in.ID, editOf(d, in)) {
+				return
+			}
+		}
+		for i := range d.Calls {
+			if c := &d.Calls[i]; isNewDependency(c) && !yield(dependencyEdit(c).key(), dependencyEdit(c)) {
+				return
+			}
+		}
+	}
+}
+
+// causesOf returns the IDs of the edits behind a changed request.
 func causesOf(d *result.Diff, c *result.CallChange) []string {
+	if isNewDependency(c) {
+		return append(slices.Clip(c.Causes), dependencyEdit(c).key())
+	}
 	if len(c.Causes) > 0 || c.Declaration == nil {
 		return c.Causes
 	}
@@ -91,12 +120,12 @@ func (s *causeSet) add(ids []string) {
 }
 
 func (s *causeSet) edits(d *result.Diff) (edits []Edit) {
-	for i := range d.Inputs {
-		if in := &d.Inputs[i]; s.hasUnknown || s.ids[in.ID] {
-			edits = append(edits, editOf(d, in))
+	for id, e := range editsByID(d) {
+		if (s.hasUnknown || s.ids[id]) && len(e.Digests) > 0 {
+			edits = append(edits, e)
 		}
 	}
-	return slices.DeleteFunc(edits, func(e Edit) bool { return len(e.Digests) == 0 })
+	return edits
 }
 
 // review tells which inputs of a comparison a file was written for.
@@ -114,12 +143,10 @@ func (f *File) reviewOf(d *result.Diff) review {
 	for _, e := range f.Edits {
 		stored[e.Name] = append(stored[e.Name], e)
 	}
-	for i := range d.Inputs {
-		in := &d.Inputs[i]
-		for _, e := range stored[inputName(in)] {
-			current := editOf(d, in).Digests
-			if !slices.ContainsFunc(e.Digests, func(digest string) bool { return !slices.Contains(current, digest) }) {
-				r.inputs[in.ID] = true
+	for id, current := range editsByID(d) {
+		for _, e := range stored[current.Name] {
+			if !slices.ContainsFunc(e.Digests, func(digest string) bool { return !slices.Contains(current.Digests, digest) }) {
+				r.inputs[id] = true
 			}
 		}
 	}

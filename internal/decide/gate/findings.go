@@ -142,7 +142,8 @@ func (e edits) isDisabledPolicy(f *result.Finding) bool {
 	}
 	policy := f.Object
 	isEdited := e.byObject[inventory.KeyOf(policy)] != nil
-	isMeshWide := slices.ContainsFunc(e.Head.Mesh.ControlPlanes, func(p result.ControlPlane) bool { return p.RootNamespace == policy.Namespace })
+	hasPolicyInRoot := func(istiod result.ControlPlane) bool { return istiod.RootNamespace == policy.Namespace }
+	isMeshWide := slices.ContainsFunc(e.Head.Mesh.ControlPlanes, hasPolicyInRoot)
 	disablesPolicy := func(cause result.Ref) bool {
 		if cause.Kind == policy.Kind { // the policy itself, or its version with another name or namespace
 			return isEdited && (cause.Namespace == policy.Namespace || cause.Name == policy.Name)
