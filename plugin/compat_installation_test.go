@@ -126,3 +126,26 @@ func TestOtherPredictionAsksForANewReport(t *testing.T) {
 		m.expect(status, "Next: If another version of mesh-audit saved", "diff", saved, manifests, sizeCheck)
 	}
 }
+
+// The stored files have Istio 1.30.0 for the AKS revision, and 1.28.7 for the range.
+func TestCompatVersionsThatAReleaseResolved(t *testing.T) {
+	m := outageMesh{T: t}
+	const old = compatDir + "be0c01d6/"
+	for _, name := range []string{old + "aks", old + "range"} {
+		for _, stored := range []string{name + ".snap", name + ".json"} {
+			m.expect(passes, "No difference", "diff", stored, name+".yaml", sizeCheck)
+			m.expect(passes, "No difference", "diff", name+".yaml", stored, sizeCheck)
+		}
+	}
+	upgraded := m.file(strings.Replace(readText(t, old+"range.yaml"), "1.28.x", "1.29.x", 1))
+	m.expect(passes, "1.28.8 -> 1.29.9", "diff", old+"range.snap", upgraded, "--fail-on", "never", "--all")
+
+	// From Istio 1.30.3, a namespace beside "." keeps its access.
+	exportedTo := func(namespaces string) string {
+		return m.file(strings.Replace(readText(t, old+"aks.yaml"), "['*']", namespaces, 1))
+	}
+	for _, base := range []string{old + "aks.snap", old + "aks.yaml"} {
+		m.expect(passes, "", "diff", base, exportedTo("[., front]"), "--fail-on", "lost")
+		m.expect(breaks, "cart.shop", "diff", base, exportedTo("[.]"), "--fail-on", "lost")
+	}
+}

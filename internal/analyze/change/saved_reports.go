@@ -20,6 +20,7 @@ func (s Side) alignedWith(other Side) *result.Audit {
 	for i := range aligned.Mesh.ControlPlanes {
 		saved := &aligned.Mesh.ControlPlanes[i]
 		current, view := other.controlPlane(saved.Ref), other.viewOf(saved.Ref)
+		saved.Version = other.withAssumedPatch(saved)
 		if current == nil || view == nil || current.Version != saved.Version || !haveSameTemplate(s, other, saved.Ref) {
 			continue
 		}
@@ -31,6 +32,18 @@ func (s Side) alignedWith(other Side) *result.Audit {
 		}
 	}
 	return &aligned
+}
+
+// withAssumedPatch returns the version of a saved control plane, or the side's version if that specifies only the same minor version.
+func (s Side) withAssumedPatch(saved *result.ControlPlane) string {
+	version, _ := mesh.ParseVersion(saved.Version) // zero in a damaged report
+	for _, view := range s.Mesh.Views {
+		isSameMinor := view.Version.Major == version.Major && view.Version.Minor == version.Minor
+		if view.PatchAssumed && view.Revision == saved.Revision && isSameMinor {
+			return view.Version.String()
+		}
+	}
+	return saved.Version
 }
 
 // alignedFlags adds or removes the template's flags that only one release reports. It leaves the effects of --set-env alone.

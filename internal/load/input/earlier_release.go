@@ -17,6 +17,7 @@ import (
 func (c *comparison) alignWithEarlierRelease(base, head *Mesh) {
 	correctRolloutKinds(base, head)
 	alignIstiodVariables(base, head)
+	updatePatches(base, head)
 	for _, pair := range [][2]*Mesh{{base, head}, {head, base}} {
 		stored, other := pair[0], pair[1]
 		if other.Snapshot == nil {

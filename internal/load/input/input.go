@@ -56,6 +56,7 @@ type Options struct {
 	LiveContext func(ctx context.Context, name string) (*snapshot.Snapshot, error)
 
 	remoteSets func() []remoteSet // for one mesh, or for the base and the head; set while they are read
+	resolved   install.Resolved   // by the stored file that the manifests are compared with
 }
 
 // Mesh is one mesh: a snapshot that is still to be audited, or a saved answer.

@@ -15,7 +15,7 @@ func (o *Options) discover(ctx context.Context, files *load.Result) error {
 	if err := o.checkOneCluster(files); err != nil {
 		return err
 	}
-	if err := install.Discover(ctx, files); err != nil {
+	if err := install.Discover(ctx, files, o.resolved); err != nil {
 		return err
 	}
 	placeholder.AddValuesReleases(files, o.Tree)
@@ -24,7 +24,7 @@ func (o *Options) discover(ctx context.Context, files *load.Result) error {
 
 // wholeMesh prepares manifests that describe a whole mesh, as opposed to an overlay, for placeholders.
 func (o *Options) wholeMesh(ctx context.Context, files *load.Result, overrides snapshot.Overrides) (placeholder.Input, error) {
-	err := install.AddManaged(ctx, files)
+	err := install.AddManaged(ctx, files, o.resolved)
 	install.Validate(files, overrides, nil)
 	return placeholder.Input{Files: files, Overrides: overrides, OtherClusters: o.remoteFiles(), AssumeGateways: o.AssumeGateways}, err
 }

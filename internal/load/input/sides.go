@@ -125,6 +125,7 @@ type comparison struct {
 // Read reads both meshes.
 func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 	s.setDefaults()
+	s.resolved = nil
 	if _, rev := s.Revisions(); s.Head == "" && rev != "" {
 		s.Head = "git:" + rev
 	}
@@ -196,6 +197,7 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 		return nil, nil, err
 	}
 	cache.Seal()
+	c.resolved = c.baseRead.outdatedVersions()
 	switch {
 	case c.Head != "":
 		c.headRead, err = c.read(ctx, c.Head, "--head")
@@ -206,6 +208,9 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 			"-f, -k, --delete, --set-env, --mesh-config or --head-istio-version", c.baseRead.label)
 	default:
 		return c.changed(ctx)
+	}
+	if err == nil {
+		err = c.resolveBaseLikeHead(ctx)
 	}
 	if err == nil {
 		err = c.useLastValidVersions(ctx)

@@ -76,6 +76,7 @@ func (c *comparison) laidOn(ctx context.Context) (base, head *Mesh, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	c.resolved = rest.outdatedVersions()
 	if c.baseRead = (&reading{files: &load.Result{}}); c.Base != "" {
 		if c.baseRead, err = c.readFiles(ctx, c.Base, "--base"); err != nil {
 			return nil, nil, err

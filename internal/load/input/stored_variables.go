@@ -20,7 +20,7 @@ func alignIstiodVariables(base, head *Mesh) {
 			continue
 		}
 		for name, cluster := range stored.Snapshot.Clusters() {
-			mayLackVariables := completeVariables(cluster, other.Snapshot.In(name))
+			mayLackVariables := completeVariables(cluster, other.Snapshot.In(name), other.savedIn != "")
 			if mayLackVariables {
 				cluster.Gaps = append(slices.Clip(cluster.Gaps), effect.SaveAgain(stored.savedIn))
 			}
@@ -29,7 +29,7 @@ func alignIstiodVariables(base, head *Mesh) {
 }
 
 // completeVariables reports whether an edited istiod has an unmodeled variable that the stored one might have had too.
-func completeVariables(stored, current *snapshot.Snapshot) (mayLackVariables bool) {
+func completeVariables(stored, current *snapshot.Snapshot, isAlsoStored bool) (mayLackVariables bool) {
 	for i := range stored.Istiods {
 		key, env := stored.Istiods[i].Key(), stored.Istiods[i].Env
 		istiod := snapshot.Find(current.Istiods, key)
@@ -40,9 +40,12 @@ func completeVariables(stored, current *snapshot.Snapshot) (mayLackVariables boo
 		hasSameTemplate := was != nil && is != nil && was.Written != 0 && was.Written == is.Written
 		if !hasSameTemplate {
 			mayLackVariables = mayLackVariables || slices.ContainsFunc(istiod.Env, func(e snapshot.EnvVar) bool { return mayBeOmitted(e.Name, env) })
-		} else if detailOf(istiod.Env) >= detailOf(env) { // otherwise, the other file is the older one
-			stored.Istiods = slices.Clone(stored.Istiods) // the list can be shared
-			stored.Istiods[i].Env = istiod.Env
+			continue
+		}
+		stored.Istiods = slices.Clone(stored.Istiods) // the list can be shared
+		stored.Istiods[i].Env = istiod.Env
+		if isAlsoStored {
+			stored.Istiods[i].Env = mergeVariables(istiod.Env, env)
 		}
 	}
 	return mayLackVariables
@@ -53,13 +56,22 @@ func mayBeOmitted(name string, stored []snapshot.EnvVar) bool {
 	return !isStored && !istiodenv.IsNameAlwaysStored(name) && istiodenv.Lookup(name).Effect == istiodenv.Unmodeled
 }
 
-// detailOf counts the names and the values.
-func detailOf(env []snapshot.EnvVar) int {
-	detail := len(env)
-	for _, e := range env {
-		if e.Value != "" {
-			detail++
+// mergeVariables combines what two files recorded of the same pod template. Each can lack names and values that the other has.
+func mergeVariables(first, second []snapshot.EnvVar) []snapshot.EnvVar {
+	merged := slices.Clone(first)
+	for _, variable := range slices.Backward(second) { // the last definition applies
+		last := -1
+		for i := range merged {
+			if merged[i].Name == variable.Name {
+				last = i
+			}
+		}
+		switch {
+		case last < 0:
+			merged = append(merged, variable)
+		case merged[last].Value == "" && variable.Value != "":
+			merged[last] = variable
 		}
 	}
-	return detail
+	return merged
 }

@@ -24,7 +24,7 @@ var aksRevision = regexp.MustCompile(`^asm-1-(\d\d)$`)
 
 // AddManaged adds the control planes of the AKS add-on if the input refers to them and has no istiod.
 // The input must describe a whole mesh: in an overlay, the result would replace the real istiod.
-func AddManaged(ctx context.Context, r *load.Result) error {
+func AddManaged(ctx context.Context, r *load.Result, stored Resolved) error {
 	if len(istiodRevisions(r.Objects)) > 0 {
 		return nil
 	}
@@ -46,10 +46,11 @@ func AddManaged(ctx context.Context, r *load.Result) error {
 		if match == nil {
 			continue
 		}
-		c := chart{release: "istiod", namespace: aksNamespace, version: "1." + match[1] + ".0", values: tree{
+		version, _ := stored.resolve("1." + match[1]) // AKS installs each patch release itself
+		c := chart{release: "istiod", namespace: aksNamespace, version: version, values: tree{
 			"revision": revision, "global": tree{"istioNamespace": aksNamespace}, "env": tree{"SHARED_MESH_CONFIG": aksSharedPrefix + revision},
 		}}
-		in := &installation{source: evidence[revision], origin: "the defaults of Istio " + c.version + " for the AKS add-on"}
+		in := &installation{source: evidence[revision], origin: aksOrigin(version)}
 		in.manifests, in.err = c.istiod()
 		for i, manifest := range in.manifests {
 			in.manifests[i] = merge(manifest, tree{"metadata": tree{"annotations": tree{snapshot.AssumedAnnotation: "true"}}})

@@ -20,10 +20,10 @@ import (
 
 // Discover replaces the installer resources and unrendered Istio releases in r with the resources that they install.
 // Resources that are already in r take precedence. Invalid settings become diagnostics; the error reports a canceled context.
-func Discover(ctx context.Context, r *load.Result) error {
+func Discover(ctx context.Context, r *load.Result, stored Resolved) error {
 	takeGatewayPatches(r)
 	rendered := istiodRevisions(r.Objects)
-	for _, in := range append(takeReleases(r), takeInstallers(r)...) {
+	for _, in := range append(takeReleases(r, stored), takeInstallers(r, stored)...) {
 		if err := in.addTo(ctx, r, rendered); err != nil {
 			return err
 		}
@@ -58,7 +58,7 @@ func isIstioChart(rel *release.Release) bool {
 }
 
 // takeReleases translates the unrendered releases of Istio's charts, and marks them as rendered.
-func takeReleases(r *load.Result) []*installation {
+func takeReleases(r *load.Result, stored Resolved) []*installation {
 	var out []*installation
 	for i := range r.Releases {
 		rel := &r.Releases[i]
@@ -76,7 +76,7 @@ func takeReleases(r *load.Result) []*installation {
 		if translate == nil {
 			continue
 		}
-		in := &installation{source: rel.Object, origin: "the values of Istio's " + rel.Chart + " chart"}
+		in := &installation{source: rel.Object, origin: "the values of Istio's " + rel.Chart + " chart", stored: stored}
 		in.unmodeled = tree{}
 		if !strings.HasSuffix(rel.Chart, "cni") && rel.Chart != "ztunnel" { // these often share a values file with istiod
 			in.unmodeled = injectorSettings(rel.Values)
@@ -93,7 +93,7 @@ func takeReleases(r *load.Result) []*installation {
 }
 
 // takeInstallers removes the IstioOperator and Sail resources from r and translates them.
-func takeInstallers(r *load.Result) []*installation {
+func takeInstallers(r *load.Result, stored Resolved) []*installation {
 	var installers []load.Object
 	var tags []tree
 	r.Objects = slices.DeleteFunc(r.Objects, func(o load.Object) bool {
@@ -115,7 +115,7 @@ func takeInstallers(r *load.Result) []*installation {
 	})
 	var out []*installation
 	for _, o := range installers {
-		in := &installation{source: refOf(o), origin: "the settings in this resource"}
+		in := &installation{source: refOf(o), origin: "the settings in this resource", stored: stored}
 		switch u, _ := o.Obj.(*unstructured.Unstructured); u.GetKind() {
 		case "Istio", "IstioRevision":
 			in.err = in.fromSail(u.Object, tags)

@@ -45,10 +45,10 @@ func discover(t *testing.T, manifests string, releases ...release.Release) *load
 		t.Fatal(err)
 	}
 	r.Releases = releases
-	if err := Discover(t.Context(), r); err != nil {
+	if err := Discover(t.Context(), r, nil); err != nil {
 		t.Fatal(err)
 	}
-	if err := AddManaged(t.Context(), r); err != nil {
+	if err := AddManaged(t.Context(), r, nil); err != nil {
 		t.Fatal(err)
 	}
 	return r
@@ -72,7 +72,7 @@ spec: {targetRef: {kind: Istio, name: default}}`, "default-v1-28-1 1.28.1 istio-
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: istio-shared-configmap-asm-1-27, namespace: aks-istio-system}
-data: {mesh: "` + registryOnly + `"}`, "asm-1-27 1.27.0 aks-istio-system REGISTRY_ONLY"},
+data: {mesh: "` + registryOnly + `"}`, "asm-1-27 1.27.9 aks-istio-system REGISTRY_ONLY"},
 	} {
 		r := discover(t, test.manifests)
 		v := mesh.New(r.Snapshot()).Views[0]
@@ -129,7 +129,7 @@ func TestInvalidSettings(t *testing.T) {
 func TestResolveVersion(t *testing.T) {
 	for declared, want := range map[string]string{
 		"v1.27.3": "1.27.3", "~1.27.18": "1.27.18", ">=1.28.0 <1.28.2": "1.28.1", // 1.28.1 gives pools several ports
-		"": "", "*": "", "main": "",
+		"1.30": "1.30.8", "1.40": "1.40.0", "": "", "*": "", "main": "",
 	} {
 		if got, _ := resolveVersion(declared); got != want {
 			t.Errorf("resolveVersion(%q) = %q, want %q", declared, got, want)

@@ -23,6 +23,7 @@ type installation struct {
 	source      result.Ref
 	origin      string // completes "derived from"
 	versionNote string // explains how a version range was resolved
+	stored      Resolved
 	manifests   []tree
 	unmodeled   tree // settings that can affect traffic but are not translated, by name
 	err         error
@@ -30,9 +31,9 @@ type installation struct {
 
 // resolve returns the Istio version for a declared version or range.
 func (in *installation) resolve(declared string) string {
-	version, exact := resolveVersion(declared)
+	version, exact := in.stored.resolve(declared)
 	if !exact && version != "" {
-		in.versionNote = fmt.Sprintf(" Istio version %q is treated as %s; use --istio-version to set the installed version.", declared, version)
+		in.versionNote = rangeNote(declared, version)
 	}
 	return version
 }

@@ -183,9 +183,7 @@ func (r *run) versionHints() (out []VersionHint) {
 		}
 		for _, match := range versionMention.FindAllStringSubmatchIndex(text, -1) {
 			version := string(versionMention.ExpandString(nil, "$1$2$3", text, match))
-			if strings.Contains(version, "-") {
-				version = strings.Replace(version, "-", ".", 1) + ".0"
-			}
+			version = strings.Replace(version, "-", ".", 1) // an AKS revision has no patch number
 			if !slices.ContainsFunc(out, func(known VersionHint) bool { return known.Version == version }) {
 				out = append(out, VersionHint{version, result.Source{File: file.String(), Line: 1 + strings.Count(text[:match[1]], "\n")}})
 			}

@@ -31,7 +31,7 @@ func (b *backends) filter(f *gw.HTTPRouteFilter, out *networking.HTTPRoute) erro
 	case f.Type == gw.HTTPRouteFilterURLRewrite && onlyHTTP && f.URLRewrite != nil:
 		out.Rewrite = rewrite(f.URLRewrite)
 	case f.Type == gw.HTTPRouteFilterCORS && onlyHTTP && b.Behaviours.CORS && f.CORS != nil:
-		out.CorsPolicy = cors(f.CORS)
+		out.CorsPolicy = b.cors(f.CORS)
 	default:
 		return fmt.Errorf("istiod does not support filter %s for %ss", f.Type, b.kind)
 	}
@@ -151,19 +151,21 @@ func rewrite(f *gw.HTTPURLRewriteFilter) *networking.HTTPRewrite {
 // anyOrigin matches what a browser can send as Origin: a scheme, a host, a port.
 const anyOrigin = `^[a-zA-Z][a-zA-Z0-9+.-]*://[^/\s?#]+$`
 
-func cors(f *gw.HTTPCORSFilter) *networking.CorsPolicy {
+func (b *backends) cors(f *gw.HTTPCORSFilter) *networking.CorsPolicy {
 	out := &networking.CorsPolicy{
 		AllowMethods: texts(f.AllowMethods), AllowHeaders: texts(f.AllowHeaders), ExposeHeaders: texts(f.ExposeHeaders),
-		UnmatchedPreflights: networking.CorsPolicy_IGNORE,
+	}
+	if b.Behaviours.CORSWildcards {
+		out.UnmatchedPreflights = networking.CorsPolicy_IGNORE
 	}
 	for _, origin := range texts(f.AllowOrigins) {
 		before, after, wildcard := strings.Cut(origin, "*")
 		switch {
 		case origin == "":
+		case !wildcard || !b.Behaviours.CORSWildcards:
+			out.AllowOrigins = append(out.AllowOrigins, exact(origin))
 		case origin == "*":
 			out.AllowOrigins = append(out.AllowOrigins, regex(anyOrigin))
-		case !wildcard:
-			out.AllowOrigins = append(out.AllowOrigins, exact(origin))
 		case after == "":
 			out.AllowOrigins = append(out.AllowOrigins, prefix(before))
 		default:

@@ -59,6 +59,7 @@ type Behaviours struct {
 	MergedKinds        bool // GWA-41: HTTPRoutes and GRPCRoutes of one host are one VirtualService
 	HeaderValues       bool // GWA-36: a header value that HTTP does not allow drops the route
 	CORS               bool // GWA-36: the CORS filter is known
+	CORSWildcards      bool // GWA-36: CORS origins can have wildcards, and the proxy responds to preflight requests from other origins
 	LenientMirrors     bool // GWA-37: a bad mirror is left out of an HTTPRoute alone
 	EmptyBackends404   bool // GWA-37: a rule without backendRefs answers 404
 	Retries            bool // GWA-39: retry is read

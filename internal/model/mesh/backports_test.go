@@ -16,6 +16,10 @@ func TestBackports(t *testing.T) {
 		"case of hosts":      {func(b Behaviours) bool { return b.AuthzIgnoresCase }, map[int]int{30: 8, 31: 4}},
 		"unhealthy endpoint": {func(b Behaviours) bool { return b.WorkloadHealth }, map[int]int{31: 3}},
 		"forward proxy":      {func(b Behaviours) bool { return b.DynamicDNSBalancing }, map[int]int{30: 8, 31: 4}},
+		"listener conflicts": {func(b Behaviours) bool { return b.GatewayAPI.ListenerConflicts }, map[int]int{30: 4, 31: 0}},
+		"foreign waypoints":  {func(b Behaviours) bool { return b.GatewayAPI.WaypointOwners }, map[int]int{29: 7, 30: 4, 31: 0}},
+		"header values":      {func(b Behaviours) bool { return b.GatewayAPI.HeaderValues }, map[int]int{28: 8, 29: 4, 30: 1, 31: 0}},
+		"CORS wildcards":     {func(b Behaviours) bool { return b.GatewayAPI.CORSWildcards }, map[int]int{28: 6, 29: 1, 30: 0, 31: 0}},
 		"ipBlocks in HBONE":  {func(b Behaviours) bool { return b.HBONE.SourceAddressState }, map[int]int{30: 8, 31: 4}},
 	} {
 		c.first[32] = 0
@@ -27,6 +31,25 @@ func TestBackports(t *testing.T) {
 					t.Errorf("%s in 1.%d.%d: got %t", name, minor, patch, got)
 				}
 			}
+		}
+	}
+}
+
+func TestBackportedFlags(t *testing.T) {
+	env := map[string]string{
+		"PILOT_ENABLE_AMBIENT": "true", "PILOT_ENABLE_STRICT_GATEWAY_MERGING": "true", "PILOT_HBONE_INITIAL_STREAM_WINDOW_SIZE": "65535",
+	}
+	for text, want := range map[string]struct{ strict, strictByDefault, window bool }{
+		"1.28.6": {}, "1.28.7": {window: true}, "1.29.2": {}, "1.29.3": {window: true},
+		"1.29.8": {window: true}, "1.29.9": {strict: true, window: true},
+		"1.30.5": {window: true}, "1.30.6": {strict: true, window: true}, "1.30": {strict: true, window: true},
+		"1.31.0": {true, true, true},
+	} {
+		v, _ := ParseVersion(text)
+		set, unset := FlagsOf(v, env), FlagsOf(v, nil)
+		hasWindow := set.HBONEStreamWindow > 0
+		if set.StrictGatewayMerging != want.strict || unset.StrictGatewayMerging != want.strictByDefault || hasWindow != want.window {
+			t.Errorf("%s: got %t, %t and %t, want %+v", text, set.StrictGatewayMerging, unset.StrictGatewayMerging, hasWindow, want)
 		}
 	}
 }

@@ -132,14 +132,14 @@ func FlagsOf(v Version, env map[string]string) Flags {
 
 // readBy reports that an istiod of version v looks at the variable.
 func (f flag) readBy(v Version) bool {
-	return (f.first == 0 || v.AtLeast(1, f.first, 0)) && (f.until == 0 || !v.AtLeast(1, f.until, 0))
+	return (f.since == nil || f.since.include(v)) && !f.until.include(v)
 }
 
 // defaultAt is the default of the latest row that v reaches.
 func (f flag) defaultAt(v Version) string {
 	value := ""
 	for _, d := range f.defaults {
-		if d.minor == 0 || v.AtLeast(1, d.minor, 0) {
+		if d.since == nil || d.since.include(v) {
 			value = d.value
 		}
 	}

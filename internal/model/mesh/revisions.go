@@ -149,7 +149,7 @@ func viewOf(snap *snapshot.Snapshot, istiod *snapshot.Istiod) *View {
 		env[name] = value
 	}
 	view.Cluster = firstNonEmpty(env["CLUSTER_ID"], view.Cluster)
-	view.Version, view.VersionAssumed = istiodVersion(snap, istiod)
+	view.Version, view.VersionAssumed, view.PatchAssumed = istiodVersion(snap, istiod)
 	view.Flags = FlagsOf(view.Version, env)
 	view.Flags.GatewayAPI.Inference = view.Flags.GatewayAPI.Inference || view.isInferenceUnknown(snap)
 	view.Behaviours = BehavioursOf(view.Version)
@@ -178,29 +178,27 @@ func anyMeshConfigMap(snap *snapshot.Snapshot) *snapshot.ConfigMap {
 
 // istiodVersion takes the version that the user gave, else that of the image's
 // tag, else that of the labels that charts write. Without an istiod, a cluster's proxies supply the version.
-func istiodVersion(snap *snapshot.Snapshot, istiod *snapshot.Istiod) (v Version, assumed bool) {
-	if v, ok := ParseVersion(snap.Overrides.IstioVersion); ok {
-		return v, false
-	}
+func istiodVersion(snap *snapshot.Snapshot, istiod *snapshot.Istiod) (v Version, isAssumed, isPatchAssumed bool) {
+	candidates := []string{snap.Overrides.IstioVersion}
 	if istiod != nil {
-		candidates := []string{imageref.Tag(istiod.Image)}
+		candidates = append(candidates, istiod.AnalyzedVersion, imageref.Tag(istiod.Image))
 		for _, labels := range []map[string]string{istiod.PodLabels, istiod.Labels} {
 			candidates = append(candidates, labels["operator.istio.io/version"], labels["app.kubernetes.io/version"],
 				strings.TrimPrefix(labels["helm.sh/chart"], "istiod-"))
 		}
-		for _, candidate := range candidates {
-			if v, ok := ParseVersion(candidate); ok {
-				return v, false
-			}
+	}
+	for _, candidate := range candidates {
+		if v, isPatchAssumed, ok := resolveVersion(candidate); ok {
+			return v, false, isPatchAssumed
 		}
 	}
 	if istiod == nil {
-		if v, ok := ParseVersion(livecluster.ProxyVersion(snap)); ok {
-			return v, true
+		if v, isPatchAssumed, ok := resolveVersion(livecluster.ProxyVersion(snap)); ok {
+			return v, true, isPatchAssumed
 		}
 	}
 	v, _ = ParseVersion(snapshot.DefaultVersion)
-	return v, true
+	return v, true, false
 }
 
 // argument is the value of "--name value" or "--name=value"; "" if absent.

@@ -36,6 +36,7 @@ type View struct {
 	Namespace      string           // istiod's
 	Version        Version
 	VersionAssumed bool
+	PatchAssumed   bool                   // the version was specified without a patch number
 	Config         *meshconfig.MeshConfig // defaults applied; never nil
 	Networks       *meshconfig.MeshNetworks
 	Flags          Flags

@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -17,7 +18,13 @@ var distroSuffixes = []string{"-distroless", "-debug", "-fips", "-ubi"}
 
 // ParseVersion reads a version such as "1.28.3", "v1.31", "1.31.0-rc.0" or an
 // image tag "1.24.6-distroless". False: s does not begin with two numbers.
+// A version without a patch number is the newest of its KnownPatches, because installers choose the last release.
 func ParseVersion(s string) (Version, bool) {
+	v, _, ok := resolveVersion(s)
+	return v, ok
+}
+
+func resolveVersion(s string) (v Version, isPatchAssumed, ok bool) {
 	s = strings.TrimPrefix(strings.TrimSpace(s), "v")
 	for _, suffix := range distroSuffixes {
 		s = strings.Replace(s, suffix, "", 1)
@@ -28,9 +35,9 @@ func ParseVersion(s string) (Version, bool) {
 	}
 	parts := strings.Split(core, ".")
 	if len(parts) < 2 {
-		return Version{}, false
+		return Version{}, false, false
 	}
-	v := Version{Suffix: suffix}
+	v.Suffix = suffix
 	for i, field := range []*int{&v.Major, &v.Minor, &v.Patch} {
 		if i >= len(parts) {
 			break
@@ -38,14 +45,19 @@ func ParseVersion(s string) (Version, bool) {
 		n, err := strconv.Atoi(parts[i])
 		if err != nil || n < 0 {
 			if i < 2 {
-				return Version{}, false
+				return Version{}, false, false
 			}
 			v.Suffix = "-" + parts[i] + suffix
 			break
 		}
 		*field = n
 	}
-	return v, true
+	hasPatch := len(parts) > 2 && v.Suffix == suffix
+	isPatchAssumed = !hasPatch && !preRelease(v.Suffix) // builds such as 1.31-alpha.HASH precede the first release
+	if isPatchAssumed {
+		v.Patch = slices.Max(KnownPatches(v.Major, v.Minor))
+	}
+	return v, isPatchAssumed, true
 }
 
 // IsZero reports an unknown version.

@@ -299,6 +299,8 @@ type Istiod struct {
 	TrustedZtunnels string `json:"-"`
 	// OmittedValues has a digest of each value that Env omits, by variable name. Snapshot files do not have it.
 	OmittedValues map[string]string `json:"-"`
+	// AnalyzedVersion replaces a version that another release of mesh-audit resolved from a range. Snapshot files do not have it.
+	AnalyzedVersion string `json:"-"`
 }
 
 // SharedMeshConfig names the ConfigMap, in istiod's own namespace, that istiod

@@ -1,0 +1,90 @@
+package install
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/resource/imageref"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+)
+
+// Resolved has the Istio version that a snapshot or saved report used for each version range and AKS revision.
+// Another release of mesh-audit can resolve the same range differently.
+type Resolved map[string]string
+
+// Stored files record a resolution only in these two phrases of a gap. They are part of the file formats, so do not reword them.
+var (
+	rangePhrase = regexp.MustCompile(`Istio version ("(?:[^"\\]|\\.)*") is treated as (\d+\.\d+\.\d+);`)
+	aksPhrase   = regexp.MustCompile(`the defaults of Istio ((\d+\.\d+)\.\d+) for the AKS add-on`)
+)
+
+func rangeNote(declared, version string) string {
+	return fmt.Sprintf(" Istio version %q is treated as %s; use --istio-version to set the installed version.", declared, version)
+}
+
+func aksOrigin(version string) string {
+	return "the defaults of Istio " + version + " for the AKS add-on"
+}
+
+// resolutionIn returns empty strings for a gap that records no resolution.
+func resolutionIn(g *result.Gap) (declared, version string) {
+	if match := rangePhrase.FindStringSubmatch(g.Text); match != nil {
+		declared, _ = strconv.Unquote(match[1]) // empty in a damaged file
+		return declared, match[2]
+	}
+	if match := aksPhrase.FindStringSubmatch(g.Text); match != nil {
+		return match[2], match[1]
+	}
+	return "", ""
+}
+
+// Outdated returns the resolutions in the gaps of a stored file that differ from those of this release. It can be nil.
+func Outdated(gaps []result.Gap) (outdated Resolved) {
+	for i := range gaps {
+		declared, stored := resolutionIn(&gaps[i])
+		current, _ := resolveVersion(declared)
+		if current == "" || current == stored {
+			continue
+		}
+		if outdated == nil {
+			outdated = Resolved{}
+		}
+		outdated[declared] = stored
+	}
+	return outdated
+}
+
+func (r Resolved) resolve(declared string) (version string, exact bool) {
+	if stored, isStored := r[declared]; isStored {
+		return stored, false
+	}
+	return resolveVersion(declared)
+}
+
+// UpdatePatches makes the analysis of a cluster use the patch releases that this release resolves its version ranges to.
+// The resources keep their stored version, so they still equal those of the file.
+func UpdatePatches(s *snapshot.Snapshot) {
+	for i := range s.Gaps {
+		gap := s.Gaps[i]
+		declared, stored := resolutionIn(&gap)
+		current, _ := resolveVersion(declared)
+		if current == "" || current == stored || minorOf(current) != minorOf(stored) {
+			continue
+		}
+		s.Gaps = slices.Clone(s.Gaps) // the lists can be shared
+		s.Istiods = slices.Clone(s.Istiods)
+		s.Gaps[i].Text = strings.NewReplacer(rangeNote(declared, stored), rangeNote(declared, current),
+			aksOrigin(stored), aksOrigin(current)).Replace(gap.Text)
+		for j := range s.Istiods {
+			istiod := &s.Istiods[j]
+			tag := imageref.Tag(istiod.Image)
+			if istiod.Source == gap.Object.Source && (tag == stored || tag == "") {
+				istiod.AnalyzedVersion = current
+			}
+		}
+	}
+}

@@ -1,0 +1,56 @@
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: istio-shared-configmap-asm-1-30, namespace: aks-istio-system}
+data:
+  mesh: |
+    defaultServiceExportTo: ['*']
+    outboundTrafficPolicy: {mode: REGISTRY_ONLY}
+---
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: front
+  labels: {istio.io/rev: asm-1-30}
+---
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: shop
+  labels: {}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web, namespace: front}
+spec:
+  selector:
+    matchLabels: {app: web}
+  template:
+    metadata:
+      labels: {app: web}
+    spec:
+      containers:
+      - name: app
+        image: example/web:1
+        env:
+        - {name: BACKEND_URL, value: "http://cart.shop.svc.cluster.local"}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: cart, namespace: shop}
+spec:
+  selector:
+    matchLabels: {app: cart}
+  template:
+    metadata:
+      labels: {app: cart}
+    spec:
+      containers:
+      - {name: app, image: "example/cart:1"}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: cart, namespace: shop}
+spec:
+  selector: {app: cart}
+  ports:
+  - {name: http, port: 80, targetPort: 8080}
