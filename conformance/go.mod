@@ -7,6 +7,7 @@ require (
 	github.com/envoyproxy/go-control-plane/envoy v1.37.1-0.20260713214202-ca8ce173c36f
 	github.com/google/go-cmp v0.7.0
 	github.com/mesh-audit/mesh-audit/internal/lib/protofields v0.0.0
+	github.com/mesh-audit/mesh-audit/internal/resource/credential v0.0.0
 	github.com/mesh-audit/mesh-audit/internal/results/xdslist v0.0.0
 	github.com/miekg/dns v1.1.72
 	github.com/prometheus/common v0.67.5
@@ -223,5 +224,7 @@ tool (
 )
 
 replace github.com/mesh-audit/mesh-audit/internal/results/xdslist => ./internal/xdslist
+
+replace github.com/mesh-audit/mesh-audit/internal/resource/credential => ./internal/credential
 
 replace github.com/mesh-audit/mesh-audit/internal/lib/protofields => ./internal/protofields

@@ -10,6 +10,7 @@ require (
 	github.com/google/go-cmp v0.7.0
 	github.com/mattfenwick/cyclonus v0.5.6
 	github.com/mesh-audit/mesh-audit/internal/lib/protofields v0.0.0
+	github.com/mesh-audit/mesh-audit/internal/resource/credential v0.0.0
 	github.com/mesh-audit/mesh-audit/internal/results/xdslist v0.0.0
 	github.com/miekg/dns v1.1.73
 	github.com/prometheus/common v0.72.1
@@ -185,5 +186,7 @@ require (
 )
 
 replace github.com/mesh-audit/mesh-audit/internal/results/xdslist => ./internal/xdslist
+
+replace github.com/mesh-audit/mesh-audit/internal/resource/credential => ./internal/credential
 
 replace github.com/mesh-audit/mesh-audit/internal/lib/protofields => ./internal/protofields
