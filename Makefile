@@ -287,6 +287,8 @@ endif
 	cd conformance && for seed in 11 17 19 29 34 35; do $(GENMESH) -ambient -seed $$seed -n 1 -o $(MESHES) || exit 1; done
 	cd conformance && $(GENMESH) -families pools -seed 1 -n 8 -o $(MESHES) && \
 	  $(GENMESH) -families compliance,gateways,gatewayapi,pools -seed 101 -n 4 -o $(MESHES)
+	cd conformance && $(GENMESH) -families extensions,gateways -seed 201 -n 2 -o $(MESHES) && \
+	  $(GENMESH) -ambient -families extensions -seed 203 -o $(MESHES)
 	cd conformance && for seed in 1 3 6; do $(GENMESH) -clusters -ambient -seed $$seed -o $(MESHES) || exit 1; done
 	cd conformance && for seed in 103 112; do $(GENMESH) -clusters -ambient -families gatewayapi -seed $$seed -o $(MESHES) || exit 1; done
 	$(GO) run ./internal/dev/meshtest/cmd -n 18 -o conformance/$(MESHES)
@@ -296,10 +298,19 @@ endif
 PUSH_SEED   ?= 52000
 PUSH_MESHES ?= 15
 
-.PHONY: conformance-pushes
-conformance-pushes: conformance-build ## Compare the push cost with the pushes of istiod $(ISTIO), for two random edits of each of $(PUSH_MESHES) meshes
-	cd conformance && rm -rf $(JUDGE_BIN)/pushes && $(GENMESH) -seed $(PUSH_SEED) -n $(PUSH_MESHES) -o $(JUDGE_BIN)/pushes && \
-	  $(JUDGE_BIN)/edits -plugin ../$(BIN) -judge $(JUDGE_BIN)/judge -pushes -each 2 -seed $(PUSH_SEED) $(JUDGE_BIN)/pushes/*
+PUSH_SAMPLES := pushes-config pushes-ambient pushes-pods
+
+# The samples run concurrently, because the judge mostly waits for istiod to settle.
+.PHONY: conformance-pushes $(PUSH_SAMPLES)
+conformance-pushes: conformance-build ## Compare the push cost with istiod $(ISTIO), for edits of sidecar meshes, ambient meshes and pods
+	$(MAKE) --no-print-directory -j3 --output-sync $(PUSH_SAMPLES)
+
+pushes-config: PUSH_MESH_FLAGS = -n $(PUSH_MESHES)
+pushes-ambient: PUSH_MESH_FLAGS = -n $(PUSH_MESHES) -ambient
+pushes-pods: PUSH_MESH_FLAGS = -n $$((($(PUSH_MESHES) + 1) / 2)) && $(GENMESH) -seed $(PUSH_SEED) -o $(JUDGE_BIN)/$@ -n $$(($(PUSH_MESHES) / 2)) -ambient
+$(PUSH_SAMPLES):
+	cd conformance && rm -rf $(JUDGE_BIN)/$@ && $(GENMESH) -seed $(PUSH_SEED) -o $(JUDGE_BIN)/$@ $(PUSH_MESH_FLAGS) && \
+	  $(JUDGE_BIN)/edits -plugin ../$(BIN) -judge $(JUDGE_BIN)/judge -pushes -edit $(@:pushes-%=%) -each 2 -seed $(PUSH_SEED) $(JUDGE_BIN)/$@/*
 
 conformance-full: conformance-build ## Compare on $(FULL) random meshes with fresh seeds (BASE=N starts at seed N; an interrupted run resumes)
 	@echo "seeds from $(BASE); to go on: make conformance-full ISTIO=$(ISTIO) BASE=$(BASE) FULL=$(FULL)"

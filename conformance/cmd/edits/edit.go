@@ -20,12 +20,16 @@ type edited struct {
 
 type tree = map[string]any
 
-// mutations are what may be done to an object of a kind; each reports false if
-// it cannot be done to this one.
-var mutations = map[string][]struct {
+// mutation edits a resource. It reports false if it does not apply to that resource.
+type mutation struct {
 	name string
 	do   func(tree, *rand.Rand) bool
-}{
+}
+
+// mutationsByKind has the kinds that can be edited. Most of them can also be removed.
+type mutationsByKind map[string][]mutation
+
+var configMutations = mutationsByKind{
 	"Sidecar":         {{"drop an egress host", dropFrom("spec.egress.*.hosts")}, {"import all", set("spec.egress", []any{tree{"hosts": []any{"*/*"}}})}, {"own namespace only", set("spec.egress", []any{tree{"hosts": []any{"./*"}}})}},
 	"VirtualService":  {{"drop a host", dropFrom("spec.hosts")}, {"drop a route", dropFrom("spec.http")}, {"timeout", setIn("spec.http.*", "timeout", "7s")}, {"export to nobody else", set("spec.exportTo", []any{"."})}},
 	"DestinationRule": {{"drop a subset", dropFrom("spec.subsets")}, {"simple TLS", set("spec.trafficPolicy", tree{"tls": tree{"mode": "SIMPLE"}})}, {"export to nobody else", set("spec.exportTo", []any{"."})}},
@@ -36,12 +40,12 @@ var mutations = map[string][]struct {
 		{"strict", set("spec.mtls", tree{"mode": "STRICT"})}, {"off", set("spec.mtls", tree{"mode": "DISABLE"})}, {"permissive", set("spec.mtls", tree{"mode": "PERMISSIVE"})},
 	},
 	"EndpointSlice":       {{"drop an endpoint", dropFrom("endpoints")}, {"drop a port", dropFrom("ports")}},
-	"AuthorizationPolicy": nil, "EnvoyFilter": nil, "Telemetry": nil, "RequestAuthentication": nil,
+	"AuthorizationPolicy": nil, "EnvoyFilter": nil, "Telemetry": nil, "RequestAuthentication": nil, "TrafficExtension": nil,
 }
 
 // edit changes or removes one object of the mesh; nil if the one that was
 // chosen cannot be changed so.
-func edit(mesh string, r *rand.Rand) (*edited, error) {
+func edit(mesh string, mutations mutationsByKind, r *rand.Rand) (*edited, error) {
 	docs := strings.Split(mesh, "\n---\n")
 	objects := make([]tree, len(docs))
 	byKind := map[string][]int{}
@@ -69,8 +73,8 @@ func edit(mesh string, r *rand.Rand) (*edited, error) {
 	isGatewayAPI := strings.HasPrefix(text(objects[i]["apiVersion"]), "gateway.networking.")
 	list := mutations[kind]
 	choices := len(list) + 1
-	if kind == "EndpointSlice" {
-		choices-- // the plugin completes a Service without slices: to it nothing is gone
+	if kind == "EndpointSlice" || kind == "Pod" || kind == "Namespace" {
+		choices-- // the plugin synthesizes these if they are missing, or would keep the endpoints of a removed Pod
 	}
 	choice := r.IntN(choices)
 	if choice == len(list) {
@@ -79,11 +83,17 @@ func edit(mesh string, r *rand.Rand) (*edited, error) {
 	if !list[choice].do(objects[i], r) {
 		return nil, nil
 	}
-	doc, err := yaml.Marshal(objects[i])
-	if err != nil {
-		return nil, err
+	changed := []int{i}
+	if kind == "Pod" {
+		changed = append(changed, followReadiness(objects[i], objects)...)
 	}
-	docs[i] = strings.TrimSuffix(string(doc), "\n")
+	for _, at := range changed {
+		doc, err := yaml.Marshal(objects[at])
+		if err != nil {
+			return nil, err
+		}
+		docs[at] = strings.TrimSuffix(string(doc), "\n")
+	}
 	return &edited{strings.Join(docs, "\n---\n"), name, list[choice].name + " of " + name, isGatewayAPI}, nil
 }
 
@@ -157,13 +167,19 @@ func put(trees []tree, field string, value any) bool {
 }
 
 func annotate(key, value string) func(tree, *rand.Rand) bool {
+	return setMetadata("annotations", key, value)
+}
+
+func label(key, value string) func(tree, *rand.Rand) bool { return setMetadata("labels", key, value) }
+
+func setMetadata(field, key, value string) func(tree, *rand.Rand) bool {
 	return func(o tree, _ *rand.Rand) bool {
 		meta, _ := o["metadata"].(tree)
-		annotations, _ := meta["annotations"].(tree)
-		if annotations == nil {
-			annotations = tree{}
+		entries, _ := meta[field].(tree)
+		if entries == nil {
+			entries = tree{}
 		}
-		meta["annotations"] = annotations
-		return put([]tree{annotations}, key, value)
+		meta[field] = entries
+		return put([]tree{entries}, key, value)
 	}
 }

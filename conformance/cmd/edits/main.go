@@ -35,6 +35,7 @@ type options struct {
 	each, most    int
 	repeat        int
 	pushes, calls bool
+	mutations     mutationsByKind
 	meshes        []string
 	work          string
 }
@@ -55,9 +56,15 @@ func run(args []string) (bool, error) {
 	fs.IntVar(&o.repeat, "repeat", 4, "how often the judge runs when something differs, to know what istiod itself varies")
 	fs.BoolVar(&o.pushes, "pushes", false, "compare whom istiod sends what because of each edit, instead of what is different then")
 	fs.BoolVar(&o.calls, "calls", false, "compare what becomes of calls because of each edit, on what istiod sends, instead of what is different then")
+	edited := fs.String("edit", "config", "what to edit: config, ambient (also waypoint labels) or pods (readiness and metadata)")
 	if err := fs.Parse(args); err != nil {
 		return false, err
 	}
+	mutations, err := mutationsFor(*edited)
+	if err != nil {
+		return false, err
+	}
+	o.mutations = mutations
 	o.meshes = fs.Args()
 	work, err := os.MkdirTemp("", "edits")
 	if err != nil {
@@ -122,6 +129,9 @@ func (o *options) random() (bool, error) {
 		t, err := o.mesh(file, min(o.each, o.most-all.done), all.done)
 		if err != nil {
 			fmt.Printf("%s: %v\n", file, err)
+			skipped := min(o.each, o.most-all.done) - t.done // they count as failures
+			t.done += skipped
+			t.wrong += skipped
 		}
 		fmt.Printf("%s: %d edits, %d predicted\n", filepath.Base(file), t.done, t.done-t.wrong)
 		all = tally{all.done + t.done, all.wrong + t.wrong, all.refused + t.refused}
@@ -152,7 +162,7 @@ func (o *options) mesh(file string, edits, number int) (tally, error) {
 		return t, err
 	}
 	for tries := 0; t.done < edits && tries < 6*edits; tries++ {
-		e, err := edit(string(text), r)
+		e, err := edit(string(text), o.mutations, r)
 		if err != nil {
 			return t, err
 		}
@@ -169,7 +179,7 @@ func (o *options) mesh(file string, edits, number int) (tally, error) {
 			continue
 		}
 		if err != nil {
-			return t, fmt.Errorf("%s: %w", e.what, err)
+			lines = []string{"  " + err.Error()}
 		}
 		t.done++
 		if len(lines) == 0 {

@@ -77,6 +77,9 @@ func (g *gen) waypointTarget(waypoints []*workload) (ns string, ref M) {
 
 func (g *gen) attachablePolicy() (group, kind string, spec M) {
 	providers := func(names ...string) L { return L{M{"name": pick(g, names...)}} }
+	if g.families["extensions"] && g.chance(40) {
+		return "extensions", "TrafficExtension", g.trafficExtension()
+	}
 	switch g.r.Intn(10) {
 	case 0:
 		rule := M{"issuer": "issuer@example.com", "jwks": jwks}

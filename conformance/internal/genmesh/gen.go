@@ -26,7 +26,7 @@ var Families = []string{
 }
 
 // OptionalFamilies are used only on request, so that each seed keeps its recorded mesh.
-var OptionalFamilies = []string{"pools", "compliance"}
+var OptionalFamilies = []string{"pools", "compliance", "extensions"}
 
 // companions are families that another one means nothing without.
 var companions = map[string][]string{
@@ -137,7 +137,7 @@ func (g *gen) build(seed int64) {
 		{"discovery", g.discovery}, {"outbound", g.outbound}, {"dns", g.dns},
 		{"flags", g.flags}, {"topology", g.topology}, {"gatewayapi", g.gatewayAPI},
 		{"pools", func() { g.pools(seed) }}, {"compliance", func() { g.compliance(seed) }},
-		{"revisions", g.revisioned},
+		{"extensions", g.trafficExtensions}, {"revisions", g.revisioned},
 	}
 	for _, s := range steps {
 		if g.families[s.family] {

@@ -10,7 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/client-go/kubernetes/fake"
+	clienttesting "k8s.io/client-go/testing"
 
 	meshconfig "istio.io/api/mesh/v1alpha1"
 	"istio.io/istio/pilot/pkg/config/memory"
@@ -171,16 +171,24 @@ const (
 	deleted
 )
 
+// fakeClient is a client set that keeps its resources in memory.
+type fakeClient interface {
+	Tracker() clienttesting.ObjectTracker
+}
+
 // write does one thing to an object in the server's cluster.
 func (s *server) write(o kubeObject, do verb) error {
 	gvk := o.GetObjectKind().GroupVersionKind()
 	if strings.Contains(gvk.Group, "gateway.networking") {
 		return fmt.Errorf("%s %s/%s: a change of the Gateway API is not judged", o.kind, o.namespace, o.name)
 	}
-	clients := []*fake.Clientset{s.KubeClient().Kube().(*fake.Clientset)}
+	clients := []fakeClient{s.KubeClient().Kube().(fakeClient)}
+	if strings.HasSuffix(gvk.Group, ".istio.io") { // the copy for the ambient index
+		clients = []fakeClient{s.KubeClient().Istio().(fakeClient)}
+	}
 	if _, ok := o.Object.(*corev1.Namespace); ok {
 		if entries := s.entriesCluster(); entries != nil {
-			clients = append(clients, entries.Kube().(*fake.Clientset))
+			clients = append(clients, entries.Kube().(fakeClient))
 		}
 	}
 	resource, _ := meta.UnsafeGuessKindToResource(gvk)
