@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/resource/trafficextension"
 )
 
 // because says of each resource of a proxy what decided on it. What holds for the
@@ -145,7 +146,7 @@ func routedBy(r *result.Resource) string {
 // policyKinds are those that a row of its own tells of, besides the reason why
 // the resource is there.
 var policyKinds = []string{
-	"PeerAuthentication", "RequestAuthentication", "AuthorizationPolicy", "Telemetry", "WasmPlugin", "EnvoyFilter",
+	"PeerAuthentication", "RequestAuthentication", "AuthorizationPolicy", "Telemetry", "WasmPlugin", trafficextension.Kind, "EnvoyFilter",
 }
 
 // reason is a rule with the object and field it went by; the scope's Sidecar is

@@ -92,7 +92,7 @@ const unmodelledFacts = "resources of this kind, which istiod reads but mesh-aud
 
 // unmodelledResources are the unmodelled ones of kinds: their objects are only noted.
 var unmodelledResources = []liveKind{
-	{groupKind{Group: extension, Kind: "TrafficExtension"}, "trafficextensions", []string{"v1alpha1"}, unmodelledFacts},
+	{groupKind{Group: extension, Kind: "TrafficExtension"}, "trafficextensions", []string{"v1alpha1"}, "Wasm and Lua filters"},
 	{groupKind{Group: gatewayAPI, Kind: "UDPRoute"}, "udproutes", []string{"v1", "v1alpha2"}, unmodelledFacts},
 	{groupKind{Group: "gateway.networking.x-k8s.io", Kind: "XListenerSet"}, "xlistenersets", []string{"v1alpha1"}, unmodelledFacts},
 	{groupKind{Group: "gateway.networking.x-k8s.io", Kind: "XBackendTrafficPolicy"}, "xbackendtrafficpolicies", []string{"v1alpha1"}, unmodelledFacts},

@@ -15,7 +15,9 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/sidecaronly"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/resource/trafficextension"
 )
 
 // findObstacles records what the resources show without a simulation. The unsupported features are those of
@@ -101,6 +103,13 @@ func (s *survey) checkSidecar(w *workload) {
 	for _, f := range finder.Filters(w.proxy) {
 		s.addObstacle(w.Namespace, NeedsDecision, f.Ref(), "This EnvoyFilter patches the sidecars, and ambient mode would ignore it.",
 			"Replace the EnvoyFilter, or accept its loss.")
+	}
+	for _, plugin := range view.Policies.WasmPlugins {
+		isInScope := plugin.Namespace == w.Namespace || plugin.Namespace == view.RootNamespace
+		if plugin.Kind == trafficextension.Kind && isInScope && scope.Attaches(plugin.Spec, plugin.Namespace, w.proxy) {
+			s.addObstacle(w.Namespace, NeedsDecision, plugin.Ref(), "This TrafficExtension runs in the sidecars, and ztunnel would ignore it.",
+				"Attach a copy to a waypoint, or accept its loss.")
+		}
 	}
 	if strings.Contains(w.pod.Annotations["inject.istio.io/templates"], "spire") || w.pod.Labels["spiffe.io/spire-managed-identity"] != "" {
 		s.addObstacle(w.Namespace, Blocked, w.ref, "The sidecar gets its certificate from SPIRE, which ztunnel does not support.", keepSidecars)

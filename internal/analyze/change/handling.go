@@ -11,6 +11,7 @@ import (
 	extensions "istio.io/api/extensions/v1alpha1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
@@ -109,7 +110,7 @@ func (c *classifier) authFilter(name string) string {
 		for _, plugin := range view.Policies.WasmPlugins {
 			phase := plugin.Spec.GetPhase()
 			if resource == plugin.Namespace+"."+plugin.Name && (phase == extensions.PluginPhase_AUTHN || phase == extensions.PluginPhase_AUTHZ) {
-				return fmt.Sprintf("WasmPlugin %s/%s (phase %s)", plugin.Namespace, plugin.Name, phase)
+				return fmt.Sprintf("%s %s/%s (phase %s)", mesh.PluginKind(plugin), plugin.Namespace, plugin.Name, phase)
 			}
 		}
 	}

@@ -10,13 +10,14 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/resource/trafficextension"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // waypointKinds are the kinds of resources that decide what happens to a request at a waypoint, or behind it.
 var waypointKinds = []string{
 	"VirtualService", "DestinationRule", "HTTPRoute", "GRPCRoute", "TCPRoute", "TLSRoute", "ReferenceGrant",
-	"AuthorizationPolicy", "RequestAuthentication", "WasmPlugin", "EnvoyFilter", "NetworkPolicy",
+	"AuthorizationPolicy", "RequestAuthentication", "WasmPlugin", trafficextension.Kind, "EnvoyFilter", "NetworkPolicy",
 }
 
 // checkUnknownWaypoints reports each change that can affect a waypoint whose configuration is predicted in neither mesh.

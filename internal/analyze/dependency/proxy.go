@@ -157,7 +157,7 @@ func (x *Hosts) NamedByExtensions(view *mesh.View, kind mesh.ProxyKind) (list []
 	}
 	for _, cfg := range view.Policies.WasmPlugins {
 		settings := append(stringsIn(cfg.Spec.GetPluginConfig()), stringsIn(cfg.Spec.GetVmConfig())...)
-		list = append(list, ExtensionHosts{cfg.Ref(), cfg.Spec, x.NamedIn(settings...)})
+		list = append(list, ExtensionHosts{cfg.Ref(), cfg.Spec, x.NamedIn(append(settings, view.Policies.Script(cfg))...)})
 	}
 	return slices.DeleteFunc(list, func(named ExtensionHosts) bool { return len(named.Hosts) == 0 })
 }

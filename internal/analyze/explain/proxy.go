@@ -8,10 +8,13 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/resource/trafficextension"
 )
 
 // selecting are the kinds whose objects are for single proxies.
-var selecting = []string{"PeerAuthentication", "RequestAuthentication", "AuthorizationPolicy", "Telemetry", "WasmPlugin", "EnvoyFilter"}
+var selecting = []string{
+	"PeerAuthentication", "RequestAuthentication", "AuthorizationPolicy", "Telemetry", "WasmPlugin", trafficextension.Kind, "EnvoyFilter",
+}
 
 // Proxy says what shapes the configuration of a pod's proxy: which Sidecar or Gateways
 // it takes, and which it passes over; the policies for it; the variables of its istiod.

@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/lib/yamltext"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/resource/trafficextension"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
 
@@ -19,7 +20,7 @@ import (
 // pkg/config/labels and pilot/pkg/config/kube/crdclient).
 var revisionKinds = []string{
 	"VirtualService", "DestinationRule", "ServiceEntry", "Sidecar", "Gateway", "EnvoyFilter", "WorkloadEntry", "WorkloadGroup",
-	"PeerAuthentication", "RequestAuthentication", "AuthorizationPolicy", "Telemetry", "WasmPlugin", "ProxyConfig",
+	"PeerAuthentication", "RequestAuthentication", "AuthorizationPolicy", "Telemetry", "WasmPlugin", trafficextension.Kind, "ProxyConfig",
 }
 
 var configOfNoRevision = &Rule{

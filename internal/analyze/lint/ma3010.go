@@ -5,6 +5,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/resource/trafficextension"
 )
 
 var envoyFilterClusterMissing = &Rule{
@@ -13,7 +14,7 @@ var envoyFilterClusterMissing = &Rule{
 	Run: func(p *Pass) {
 		for _, m := range p.missingCallouts() {
 			switch kind := m.Source.Kind; {
-			case kind != "EnvoyFilter" && kind != "WasmPlugin":
+			case kind != "EnvoyFilter" && kind != "WasmPlugin" && kind != trafficextension.Kind:
 			case p.mayExistElsewhere(m):
 				p.NotJudged(m.Source, "cannot check cluster %s, because the input does not define %s", m.Cluster, m.Host)
 			default:

@@ -91,7 +91,8 @@ func (p *Pass) lostExtensions(finder *sidecaronly.Finder, sidecar *mesh.Proxy, p
 	}
 	for _, plugin := range sidecar.View.Policies.WasmPlugins {
 		replaces := func(other *snapshot.Config[*extensions.WasmPlugin]) bool {
-			return other.Spec.GetUrl() == plugin.Spec.GetUrl() && atWaypoint(other.Spec, other.Namespace)
+			hasSameScript := head.Policies.Script(other) == sidecar.View.Policies.Script(plugin)
+			return hasSameScript && other.Spec.GetUrl() == plugin.Spec.GetUrl() && atWaypoint(other.Spec, other.Namespace)
 		}
 		inScope := plugin.Namespace == sidecar.Namespace || plugin.Namespace == sidecar.View.RootNamespace
 		applied := inScope && len(sidecar.Targets) > 0 && scope.Attaches(plugin.Spec, plugin.Namespace, sidecar)

@@ -21,6 +21,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"k8s.io/apimachinery/pkg/labels"
 )
@@ -240,14 +241,10 @@ func (c *completer) namespaces(unknown []string) {
 	}
 }
 
-// wasmVersion stands for what the API server would give: istiod sends it with
-// the plugin's config (SIZE-27). It is as long as those of clusters often are.
-const wasmVersion = "10000000"
-
 func (c *completer) wasmVersions() {
 	for _, o := range c.read.Objects {
 		if plugin, ok := o.Obj.(*extensionsv1alpha1.WasmPlugin); ok && plugin.ResourceVersion == "" {
-			plugin.ResourceVersion = wasmVersion
+			plugin.ResourceVersion = mesh.AssumedResourceVersion
 			c.madeVersions++
 		}
 	}
@@ -277,7 +274,7 @@ func (c *completer) gaps() []result.Gap {
 		entryNetwork, entryNetwork6, c.madeAddresses)
 	say(c.madeVersions, "%d WasmPlugins have no resourceVersion in the input. istiod includes the resourceVersion in proxy configuration, "+
 		"so size estimates assume a value of %d digits",
-		c.madeVersions, len(wasmVersion))
+		c.madeVersions, len(mesh.AssumedResourceVersion))
 	if c.leftOut > 0 {
 		out = append(out, result.Gap{Kind: result.Unmodelled, All: true,
 			Text: fmt.Sprintf("%d Pods were omitted from the analysis. mesh-audit synthesizes at most %d Pods per workload, and stops when it "+

@@ -147,7 +147,11 @@ var kinds = map[string]kind{
 		field{path: "PluginConfig", reason: isCallout},
 		field{path: "Url", reason: notInMesh},
 	)},
-	"TrafficExtension": {reason: notModeled},
+	"TrafficExtension": {reason: "newIndex reads it as a WasmPlugin", fields: []field{
+		{path: "TargetRefs", reason: readByPolicy},
+		{path: "FilterConfig.Wasm.PluginConfig", reason: isCallout},
+		{path: "FilterConfig.Wasm.Url", reason: notInMesh},
+	}},
 	"AuthorizationPolicy": {policy: read((*index).addAuthorization), clients: read((*meshIndex).indexAuthorizerClients), fields: withTargets(
 		field{path: "ActionDetail", reason: "the kind's policy reader records the provider"},
 		field{path: "Rules", reason: requestValue},

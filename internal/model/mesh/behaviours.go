@@ -76,6 +76,7 @@ type Behaviours struct {
 
 	AuthzMethodsIgnoreCase bool // SIZE-18: the part of AuthzIgnoresCase that concerns methods
 
+	TrafficExtensions    bool // SIZE-27: the kind exists, and each WasmPlugin is converted to one
 	WasmFailurePolicy    bool // SIZE-27: a WasmPlugin's failStrategy is a failure policy, for proxies of 1.25 on; before, the flag fail_open
 	WasmFailurePolicyAll bool // SIZE-27: … for all proxies
 
@@ -170,6 +171,7 @@ var behaviours = []behaviour{
 	{"FLAG-60", releases{{1, 28, 0, ""}}, func(b *Behaviours) { b.BoundListenerAccepts = true }},
 	{"SIZE-27", releases{{1, 25, 0, ""}}, func(b *Behaviours) { b.WasmFailurePolicy = true }},
 	{"SIZE-27", releases{{1, 29, 0, ""}}, func(b *Behaviours) { b.WasmFailurePolicyAll = true }},
+	{"SIZE-27", minor(30), func(b *Behaviours) { b.TrafficExtensions = true }},
 	{"EDS-6", releases{{1, 25, 0, ""}}, func(b *Behaviours) { b.HiddenWithoutEndpoints = true }},
 	{"GWA-13", releases{{1, 25, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.AlphaListeners = true }},
 	{"GWA-13", releases{{1, 28, 0, ""}}, func(b *Behaviours) { b.GatewayAPI.StableBackendTLS = true }},
@@ -223,6 +225,11 @@ var behaviours = []behaviour{
 	{"PUSH-7", releases{{1, 32, 0, ""}}, func(b *Behaviours) { b.Push.ScopedGatewayRoutes = true }},
 	{"PUSH-8", releases{{1, 31, 2, ""}}, func(b *Behaviours) { b.Push.RuleEndpointsByHost = true }},
 	{"PUSH-9", releases{{1, 30, 8, ""}, {1, 31, 4, ""}}, func(b *Behaviours) { b.Push.ComparesIstioMetadata = true }},
+	{"PUSH-11", releases{{1, 30, 3, ""}}, func(b *Behaviours) { b.Push.ScopedAddresses = true }},
+	{"PUSH-12", releases{{1, 30, 3, ""}}, func(b *Behaviours) { b.Push.WorkloadsOnlyWithConfig = true }},
+	{"PUSH-12", releases{{1, 30, 5, ""}, {1, 31, 1, ""}}, func(b *Behaviours) { b.Push.WorkloadsOnlyWithConfig = false }},
+	{"PUSH-14", minor(30), func(b *Behaviours) { b.Push.PushesRouteMetadata = true }},
+	{"PUSH-14", releases{{1, 30, 3, ""}}, func(b *Behaviours) { b.Push.PushesRouteMetadata = false }},
 	{"CP-4", releases{{1, 29, 0, ""}}, func(b *Behaviours) { b.OwnMemoryGoal = true }},
 	{"CP-7", releases{{1, 29, 0, ""}}, func(b *Behaviours) { b.StreamsLists = true }},
 	{"CP-4", releases{{1, 32, 0, ""}}, func(b *Behaviours) { b.OwnProcessors = true }},

@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/resource/hostname"
 	"github.com/mesh-audit/mesh-audit/internal/resource/inferencepool"
+	"github.com/mesh-audit/mesh-audit/internal/resource/trafficextension"
 )
 
 // gaps collects what the model leaves out of a mesh.
@@ -123,7 +124,13 @@ func (m *Mesh) objectGaps(g *gaps) {
 			poolGap(object, g)
 			continue
 		}
+		if m.isPredictedExtension(object) {
+			continue
+		}
 		gap := result.Gap{Kind: result.Unmodelled, Object: object.Ref(), Text: object.Kind + " is not modeled"}
+		if object.Kind == trafficextension.Kind {
+			gap.Text = "this TrafficExtension is not modeled. It needs Istio 1.30 or later, only known fields, and either wasm.url or lua.inlineCode"
+		}
 		kind, _, _ := strings.Cut(object.Kind, ".") // without the group
 		if kind == "UDPRoute" {                     // GWA-13
 			gap.Text = "istiod ignores UDPRoutes"

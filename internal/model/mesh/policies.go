@@ -18,8 +18,10 @@ type Policies struct {
 	RequestAuthentications []*snapshot.Config[*security.RequestAuthentication]
 	AuthorizationPolicies  []*snapshot.Config[*security.AuthorizationPolicy]
 	Telemetries            []*snapshot.Config[*telemetry.Telemetry]
-	WasmPlugins            []*snapshot.Config[*extensions.WasmPlugin]
+	WasmPlugins            []*Plugin // including TrafficExtensions
 	ProxyConfigs           []*snapshot.Config[*networkingv1beta1.ProxyConfig]
+
+	scripts map[*Plugin]string
 }
 
 // MTLSMode is the mode that a PeerAuthentication sets.
@@ -51,6 +53,7 @@ func (v *View) policies(snap *snapshot.Snapshot) {
 		WasmPlugins:            seen(v, snap.WasmPlugins, notNil[extensions.WasmPlugin]),
 		ProxyConfigs:           seen(v, snap.ProxyConfigs, notNil[networkingv1beta1.ProxyConfig]),
 	}
+	v.addTrafficExtensions(snap)
 	v.peers = &peerPolicies{
 		byNamespace: map[string][]*snapshot.Config[*security.PeerAuthentication]{}, namespaces: map[string]MTLSMode{},
 	}

@@ -24,4 +24,10 @@ type PushBehaviors struct {
 	RuleEndpointsByHost bool
 	// ComparesIstioMetadata ignores an update of metadata that leaves the istio.io labels and annotations unchanged (PUSH-9).
 	ComparesIstioMetadata bool
+	// ScopedAddresses makes a changed workload or service in ambient mode rebuild only its own waypoint (PUSH-11).
+	ScopedAddresses bool
+	// WorkloadsOnlyWithConfig sends changed workloads to a sidecar or gateway only if the push has other updates for it (PUSH-12).
+	WorkloadsOnlyWithConfig bool
+	// PushesRouteMetadata pushes every update of a VirtualService's metadata (PUSH-14).
+	PushesRouteMetadata bool
 }

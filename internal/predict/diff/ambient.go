@@ -94,15 +94,6 @@ func (c *comparer) ambientCauses(x *pairView, f *found) []int {
 	return causes
 }
 
-// pushAmbient adds the changed WDS and WADS resources to a push. A full push resends all policies, but no workloads.
-func pushAmbient(p *pair, envoy, changed deliveries, forced bool) deliveries {
-	out := envoy.with(changed)
-	if forced && p.head.Counts.WADS > 0 {
-		out["wads"] = delivery{true, p.head.Bytes.WADS}
-	}
-	return out
-}
-
 // changesDataplaneMode reports whether an input moves a namespace into or out of ambient mode, which also changes its running pods.
 func changesDataplaneMode(in *result.Input) bool {
 	return in.Ref().Kind == "Namespace" &&

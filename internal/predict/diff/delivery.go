@@ -107,7 +107,7 @@ func (c *comparer) assignments(p *pair, s sent) delivery {
 		}
 	}
 	switch {
-	case s.cds.any && s.cds.all:
+	case s.cds.any && (s.cds.all || p.head.Kind == result.Waypoint): // a waypoint receives all its inbound clusters
 		total.add(g.assignments, 1)
 	case s.cds.any:
 		if s.cds.newHosts {

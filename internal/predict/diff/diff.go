@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/results/xdslist"
 )
 
@@ -14,6 +15,8 @@ type Options struct {
 	BaseLabel, HeadLabel string
 	// Fold records everything that a changed Sidecar removes or adds as one change. See result.FoldedChanges.
 	Fold bool
+	// The snapshots show how a Pod changes, which decides its push. Without them, each change is priced as a new label.
+	BaseSnapshot, HeadSnapshot *snapshot.Snapshot
 }
 
 // Compare tells what is different in head. Both audits need their resources
@@ -33,6 +36,8 @@ func Compare(base, head *result.Audit, o Options) *result.Diff {
 		},
 	}
 	c.hasRealGateway = slices.ContainsFunc(base.Proxies, isRealGateway) && slices.ContainsFunc(head.Proxies, isRealGateway)
+	c.base.snapshot = o.BaseSnapshot
+	c.head.snapshot = o.HeadSnapshot
 	c.out.Gaps = mergeGaps(base.Gaps, head.Gaps)
 	c.out.Diagnostics = mergeDiagnostics(base.Diagnostics, head.Diagnostics)
 	c.readInputs()
@@ -65,6 +70,7 @@ func isRealGateway(p result.Proxy) bool { return p.Kind == result.Router && !p.A
 // side is one audit with what is looked up in it.
 type side struct {
 	*result.Audit
+	snapshot     *snapshot.Snapshot // can be nil
 	scopes       map[string]*result.Scope
 	groups       map[string]*result.Group
 	services     map[string][]*result.Service // by host
@@ -120,7 +126,8 @@ type comparer struct {
 	touched      map[string][]string  // services by the inputs that change them, once asked for
 	causing      map[string]bool      // inputs that change anything, once asked for
 
-	pushRules map[string]pushRules // by group of the base; see rulesOf
+	pushRules   map[string]pushRules // by group of the base; see rulesOf
+	istiodRules []pushRules          // by control plane of the head; see everyIstiod
 
 	catalog  *catalog // nil without Options.Fold
 	narrowed map[scopePair]*narrowing

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/resource/trafficextension"
 	"github.com/mesh-audit/mesh-audit/internal/resource/translated"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
@@ -14,18 +15,21 @@ import (
 type event struct {
 	kind      string // istiod's kind: ServiceEntry for any service, Endpoints for its endpoints
 	object    object
-	hosts     []string // of kind ServiceEntry and Endpoints; for a DestinationRule, the services that match its host
-	service   object   // the Service or ServiceEntry that defines the hosts, if there is only one
-	headless  headless // of kind Endpoints
-	reconnect string   // every proxy connects afresh
-	forced    bool     // everything to everyone
-	own       bool     // of a Pod: everything to its own proxy
+	hosts     []string   // of kind ServiceEntry and Endpoints; for a DestinationRule, the services that match its host
+	service   object     // the Service or ServiceEntry that defines the hosts, if there is only one
+	headless  headless   // of kind Endpoints
+	reconnect string     // every proxy connects afresh
+	forced    bool       // everything to everyone
+	pod       *podUpdate // of a changed Pod
+	ambient   ambientUpdate
 	out       result.InputPush
 
-	routes      []*event // of the Gateway API routes that istiod converts again, because their parent is added or removed
-	revisions   []string // the only ones that read the resource; nil if all do
-	newAccounts bool     // of kind Endpoints: istiod reports a change of the service instead
-	isShadowed  bool     // of a PeerAuthentication that istiod ignores
+	// derived are the events for what istiod generates again: the routes of an added or removed Service, and ztunnel's policies.
+	derived          []*event
+	revisions        []string // the only ones that read the resource; nil if all do
+	newAccounts      bool     // of kind Endpoints: istiod reports a change of the service instead
+	reachesWaypoints bool     // is set while the push is counted
+	isShadowed       bool     // of a PeerAuthentication that istiod ignores
 }
 
 func (o object) isService() bool { return o.kind == "Service" || o.kind == "ServiceEntry" }
@@ -90,6 +94,9 @@ func (c *comparer) eventOf(in *result.Input) *event {
 		}
 		e.kind = made
 	}
+	if e.kind == trafficextension.Kind { // istiod converts each WasmPlugin to one
+		e.kind = "WasmPlugin"
+	}
 	e.revisions = c.readingRevisions(in)
 	var words string
 	switch {
@@ -108,13 +115,15 @@ func (c *comparer) eventOf(in *result.Input) *event {
 		e.kind = "ServiceEntry"
 		e.service = e.object
 		e.hosts = c.editedHosts(in)
-		e.routes = c.routeEvents(in)
+		e.derived = c.routeEvents(in)
 		words = pushService
 	case e.kind == "Namespace":
-		e.kind, e.hosts, words = "ServiceEntry", c.changedHosts(in.ID), pushService
+		e.kind, words = "ServiceEntry", pushService
+		if !editsOnly(in, `metadata.labels["istio.io/use-waypoint`) { // only the ambient index reads those
+			e.hosts = c.changedHosts(in.ID)
+		}
 	case e.kind == "Pod" && in.Change == "changed":
-		c.endpointsEvent(e, in)
-		e.own, words = true, pushPod
+		words = c.podEvent(e, in)
 	case e.kind == "EndpointSlice", e.kind == "Endpoints", e.kind == "WorkloadEntry", e.kind == "Pod", effect.IsWorkload(e.kind),
 		e.kind == "Node" && in.Change != "changed" && (c.causesAny(in.ID) || len(c.headlessHosts(e.object)) > 0): // through its DaemonSet pods
 		words = c.endpointsEvent(e, in)
@@ -192,7 +201,7 @@ func (c *comparer) changedHosts(input string) []string {
 		c.touched = map[string][]string{}
 		for _, entry := range c.entries {
 			for _, id := range entry.change.Inputs {
-				if entry.change.Service != "" {
+				if entry.change.Service != "" && !isAmbientType(entry.change.Type) {
 					c.touched[id] = append(c.touched[id], entry.change.Service)
 				}
 			}
@@ -214,8 +223,8 @@ func (c *comparer) endpointsEvent(e *event, in *result.Input) string {
 	case e.kind == "ServiceEntry":
 		e.service = e.object
 		e.hosts = c.editedHosts(in)
-	case e.kind == "Pod" && in.Change == "changed":
-		e.hosts = distinct(append(c.podServices(e.object), c.changedHosts(in.ID)...))
+	case e.pod != nil:
+		e.hosts = c.changedHosts(in.ID)
 	default:
 		e.hosts = distinct(append(c.headlessHosts(e.object), c.changedHosts(in.ID)...))
 	}
@@ -223,7 +232,8 @@ func (c *comparer) endpointsEvent(e *event, in *result.Input) string {
 	e.newAccounts = slices.ContainsFunc(e.hosts, c.anew)
 	for _, host := range e.hosts {
 		for _, s := range c.head.services[host] {
-			if s.Headless && s.Ref.Kind == "Service" {
+			hasNewSlices := e.pod == nil || c.inputs.completed[objectOf(s.Ref)] // a written slice is an input of its own
+			if s.Headless && s.Ref.Kind == "Service" && hasNewSlices {
 				e.headless = max(e.headless, headlessKind(s))
 			}
 		}

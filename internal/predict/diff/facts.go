@@ -26,8 +26,8 @@ func (c *comparer) setInterest(events []*event) {
 	for _, e := range events {
 		in.objects[e.object] = true
 		in.objects[e.service] = true
-		for _, route := range e.routes {
-			in.objects[route.object] = true
+		for _, derived := range e.derived {
+			in.objects[derived.object] = true
 		}
 		hosts := e.hosts
 		if e.kind == "PeerAuthentication" {
@@ -59,7 +59,7 @@ type scopeFacts struct {
 	hosts map[string]*hostFacts // that are of interest and have clusters; see of
 	base  *scopeFacts           // has all hosts that are not keys of hosts; can be nil
 	size  int                   // the number of hosts
-	fixed int64                 // bytes of the clusters of no service
+	fixed int64                 // bytes of the clusters that every CDS push has
 	rules map[object][]string   // hosts that a DestinationRule of interest is applied to
 	uses  map[object]bool
 	total gains // compared with an empty scope
@@ -130,6 +130,9 @@ func (c *comparer) clusterFacts(scope *result.Scope) *scopeFacts {
 	return c.listFacts[key]
 }
 
+// waypointInbound is the direction in the names of the clusters for a waypoint's own services.
+const waypointInbound = "inbound-vip"
+
 func isAutoPassthroughCluster(name string) bool { return strings.HasPrefix(name, "outbound_.") }
 
 // hostOfCluster also recognizes the clusters of AUTO_PASSTHROUGH servers. istiod resends all of those with any cluster,
@@ -155,6 +158,11 @@ func (c *comparer) readFacts(lists clusterLists) *scopeFacts {
 			}
 			continue
 		}
+		ofHost := r.Bytes
+		if cl.direction == waypointInbound { // istiod builds these with every CDS push
+			f.fixed += r.Bytes
+			ofHost = 0
+		}
 		relevant := c.interest.hosts[cl.host]
 		for i := range r.Parts {
 			if namespace, name, ok := strings.Cut(text(r.Parts[i].Rule), "/"); ok {
@@ -166,9 +174,9 @@ func (c *comparer) readFacts(lists clusterLists) *scopeFacts {
 		}
 		if relevant {
 			h := f.host(cl.host)
-			h.clusters += r.Bytes
+			h.clusters += ofHost
 			h.cds = append(h.cds, r)
-			h.whole = h.whole || cl.subset == ""
+			h.whole = h.whole || cl.subset == "" && cl.direction != waypointInbound
 		}
 	}
 	for o, hosts := range f.rules {

@@ -40,6 +40,10 @@ func (s sent) union(t sent) sent {
 	return both
 }
 
+func (s sent) isEmpty() bool {
+	return !s.lds && !s.rds && !s.nds && !s.ecds && !s.cds.any && !s.eds.any
+}
+
 // allOfType is the extent of a complete xDS type.
 var allOfType = extent{any: true, all: true}
 
@@ -59,8 +63,8 @@ func (c *comparer) sentTo(p *pair, e *event) sent {
 	}
 	s := c.sentForKind(p, e)
 	s.widensEDS = s.widensEDS && c.rulesOf(p).UnrelatedKindsResendEndpoints
-	for _, route := range e.routes {
-		s = s.union(c.sentTo(p, route))
+	for _, derived := range e.derived {
+		s = s.union(c.sentTo(p, derived))
 	}
 	return s
 }
@@ -85,6 +89,9 @@ func (c *comparer) sentForKind(p *pair, e *event) sent {
 	case "PeerAuthentication":
 		return c.peers(p, e)
 	case "Gateway":
+		if p.head.Kind == result.Waypoint {
+			return sent{widensEDS: true}
+		}
 		return sent{lds: true, rds: true, cds: allOfType, widensEDS: true}
 	}
 	return c.policyTypes(p, e.kind)

@@ -5,11 +5,12 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/predict/envoy"
+	"github.com/mesh-audit/mesh-audit/internal/resource/trafficextension"
 )
 
 // The kinds that configure a sidecar's filters, in both directions or only for inbound traffic. No filter chain names them.
 var (
-	filterKinds        = []string{"Telemetry", "WasmPlugin", "EnvoyFilter"}
+	filterKinds        = []string{"Telemetry", "WasmPlugin", trafficextension.Kind, "EnvoyFilter"}
 	inboundFilterKinds = []string{"AuthorizationPolicy", "RequestAuthentication"}
 )
 

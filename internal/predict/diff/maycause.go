@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/resource/trafficextension"
 	"github.com/mesh-audit/mesh-audit/internal/resource/translated"
 )
 
@@ -22,6 +23,7 @@ var policyKinds = map[string][]string{
 	"AuthorizationPolicy":   {"lds"},
 	"Telemetry":             {"lds"},
 	"WasmPlugin":            {"lds", "ecds"},
+	trafficextension.Kind:   {"lds", "ecds"},
 	"EnvoyFilter":           {"lds", "rds", "cds", "eds", "ecds"},
 	"ProxyConfig":           {"lds", "rds", "cds", "eds", "nds"},
 	"Sidecar":               {"lds", "rds", "cds", "eds", "nds"},

@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/model/portprotocol"
+	"github.com/mesh-audit/mesh-audit/internal/resource/trafficextension"
 )
 
 // comparedKinds are the kinds whose updates istiod compares with the previous version before it pushes.
@@ -21,7 +22,7 @@ var comparedKinds = []string{
 }
 
 // otherIstioKinds are the remaining kinds of Istio that cause pushes.
-var otherIstioKinds = []string{"ServiceEntry", "WorkloadEntry", "WasmPlugin"}
+var otherIstioKinds = []string{"ServiceEntry", "WorkloadEntry", "WasmPlugin", trafficextension.Kind}
 
 // alwaysPushKey is the label or annotation that makes istiod push every update of a resource.
 const alwaysPushKey = "internal.istio.io/always-push"
@@ -61,7 +62,8 @@ func (c *comparer) skipsPush(in *result.Input) bool {
 	case "EndpointSlice", "Endpoints":
 		return c.isHidden(c.sliceOf(in))
 	default:
-		return slices.Contains(comparedKinds, o.kind) && editsOnly(in, "metadata.") && c.ignoresMetadata(in)
+		isAlwaysPushed := o.kind == "VirtualService" && c.everyIstiod(func(rules pushRules) bool { return rules.PushesRouteMetadata })
+		return !isAlwaysPushed && slices.Contains(comparedKinds, o.kind) && editsOnly(in, "metadata.") && c.ignoresMetadata(in)
 	}
 }
 

@@ -153,7 +153,7 @@ type hostsKey struct {
 
 // addCost adds the complete xDS types, whose sizes differ between groups, and the resources of single hosts, whose sizes do not.
 func (c *comparer) addCost(cost *PushCost, r *recipients, s sent, ofHosts map[hostsKey]delivery) {
-	if !s.lds && !s.rds && !s.nds && !s.ecds && !s.cds.any && !s.eds.any {
+	if s.isEmpty() {
 		return
 	}
 	whole := s

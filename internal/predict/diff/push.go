@@ -13,6 +13,7 @@ import (
 func (c *comparer) push() {
 	p := &c.out.Push
 	var events []*event
+	updates, allUpdates := c.ambientUpdates()
 	edits := effect.Edits(c.out)
 	for i := range edits {
 		e := c.eventOf(&edits[i])
@@ -23,11 +24,13 @@ func (c *comparer) push() {
 			p.Reconnect = e.reconnect
 		}
 		e.out.Input = edits[i].ID
+		e.ambient = updates[edits[i].ID]
+		e.derived = append(e.derived, e.ambient.policies...)
 		events = append(events, e)
 	}
 	c.setInterest(events)
 	var general []*event
-	sidecars := map[object][]*event{} // a Sidecar reaches only its own proxies
+	sidecars := map[object][]*event{} // a Sidecar reaches only its own proxies, and waypoints
 	for _, e := range events {
 		if e.kind == "Sidecar" {
 			sidecars[e.object] = []*event{e}
@@ -37,10 +40,17 @@ func (c *comparer) push() {
 	}
 	for i := range c.pairs {
 		pair := &c.pairs[i]
+		if pair.head.Kind == result.Waypoint {
+			c.pushPair(pair, events, allUpdates)
+			continue
+		}
 		own := slices.Concat(sidecars[objectOf(c.baseScope(pair).By)], sidecars[objectOf(c.headScope(pair).By)])
-		c.pushPair(pair, append(slices.Clip(general), slices.Compact(own)...))
+		c.pushPair(pair, append(slices.Clip(general), slices.Compact(own)...), allUpdates)
 	}
 	for _, e := range events {
+		if e.reachesWaypoints && (e.kind == "ServiceEntry" || e.kind == "Sidecar") {
+			e.out.Text += "; istiod also pushes to every waypoint"
+		}
 		if e.out.Proxies.WDS+e.out.Proxies.WADS > 0 && !e.forced {
 			if e.kind == "Gateway" {
 				e.out.Text = "istiod pushes to gateways and waypoints"
@@ -60,44 +70,56 @@ func (c *comparer) push() {
 }
 
 // pushPair counts what the proxies of a pair are sent. A proxy whose own pod
-// changed is sent everything, and then what the others are sent.
-func (c *comparer) pushPair(p *pair, events []*event) {
+// changed can be sent everything, and then what the others are sent.
+func (c *comparer) pushPair(p *pair, events []*event, allUpdates ambientUpdate) {
 	if p.running() == 0 {
 		return
 	}
-	own := map[string]bool{}
-	for _, e := range events {
-		if e.own && e.object.namespace == p.head.Namespace && slices.Contains(p.names, e.object.name) {
-			own[e.object.name] = true
-		}
-	}
-	ambient, forced := c.ambientChangesOf(p), false
-	var all sent
+	ambient := c.ambientChangesOf(p)
+	all := ambientPush{update: allUpdates, changed: ambient.all}
+	own := 0
 	var routes deliveries // of any VirtualService: all make istiod generate the same
 	for _, e := range events {
 		s, n := c.sentTo(p, e), len(p.names)
-		if e.own && own[e.object.name] {
-			c.deliver(p, everything).with(c.deliver(p, s)).add(&e.out, 1)
-			n--
-		}
 		if e.kind == "VirtualService" && s.lds {
 			if routes == nil {
 				routes = c.deliver(p, s)
-				all = all.union(s)
+				all.sent = all.union(s)
 			}
 			routes.add(&e.out, n)
 			continue
 		}
-		pushAmbient(p, c.deliver(p, s), ambient.byInput[e.out.Input], e.forced).add(&e.out, n)
-		forced = forced || e.forced
-		all = all.union(s)
+		push := ambientPush{sent: s, update: e.ambient, changed: ambient.byInput[e.out.Input], forced: e.forced}
+		push.resentPolicies = c.resentPolicies(p, e, push.changed)
+		d := c.deliverWithAmbient(p, push)
+		e.reachesWaypoints = e.reachesWaypoints || p.head.Kind == result.Waypoint && s.lds
+		if c.isOwnPush(p, e) {
+			c.fullPush(p).with(d).add(&e.out, 1)
+			own++
+			n--
+		}
+		d.add(&e.out, n)
+		all.sent = all.union(s)
+		all.forced = all.forced || e.forced
+		all.resentPolicies = append(all.resentPolicies, push.resentPolicies...)
 	}
 	count := func(d deliveries, n int) {
-		if d = pushAmbient(p, d, ambient.all, forced); n > 0 && d.any() {
+		if n > 0 && d.any() {
 			c.out.Push.Proxies += n
 			c.out.Push.Bytes += d.bytes() * int64(n)
 		}
 	}
-	count(c.deliver(p, everything).with(c.deliver(p, all)), len(own))
-	count(c.deliver(p, all), len(p.names)-len(own))
+	d := c.deliverWithAmbient(p, all)
+	count(c.fullPush(p).with(d), own)
+	count(d, len(p.names)-own)
+}
+
+// isOwnPush reports whether an event is about a pod of the pair, and makes istiod send its proxy a full push.
+func (c *comparer) isOwnPush(p *pair, e *event) bool {
+	isOwnPod := e.pod != nil && e.object.namespace == p.head.Namespace && slices.Contains(p.names, e.object.name)
+	return isOwnPod && e.pod.pushesOwnProxy(c.rulesOf(p))
+}
+
+func (c *comparer) fullPush(p *pair) deliveries {
+	return c.deliverWithAmbient(p, ambientPush{sent: everything, forced: true})
 }

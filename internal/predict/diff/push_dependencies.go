@@ -11,6 +11,10 @@ import (
 // dependsOn reports whether istiod considers an event for the proxies of a pair. Their old scope counts as well as the new one
 // (Istio pilot/pkg/xds proxy_dependencies.go, and SidecarScope.DependsOnConfig).
 func (c *comparer) dependsOn(p *pair, e *event) bool {
+	if p.head.Kind == result.Waypoint { // istiod scopes no push to a waypoint
+		isOfNoService := len(e.hosts) == 0 && (e.kind == "ServiceEntry" || e.kind == "Endpoints")
+		return !isOfNoService
+	}
 	isSidecar := p.head.Kind == result.Sidecar
 	switch e.kind {
 	case "Sidecar":
@@ -42,7 +46,7 @@ func (c *comparer) isScoped(p *pair, kind string) bool {
 
 // dependsOnService is dependsOn for a change of the event's services.
 func (c *comparer) dependsOnService(p *pair, e *event) bool {
-	if serves(p, e) {
+	if serves(p, e) || p.head.Kind == result.Waypoint {
 		return true
 	}
 	namespace := c.comparedNamespace(p, e)

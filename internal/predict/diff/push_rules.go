@@ -2,7 +2,6 @@ package diff
 
 import (
 	"slices"
-	"strconv"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
@@ -16,6 +15,7 @@ type pushRules struct {
 	proxiesFetchJWKS       bool
 	authorizesRoutes       bool
 	skipsHiddenServices    bool
+	tracksUnreadyPods      bool
 	plane                  *result.ControlPlane
 }
 
@@ -37,7 +37,10 @@ func (r pushRules) scopesGateways(kind string) bool {
 // everyIstiod reports whether a condition holds for all control planes of the head.
 func (c *comparer) everyIstiod(holds func(pushRules) bool) bool {
 	planes := c.head.Mesh.ControlPlanes
-	return !slices.ContainsFunc(planes, func(plane result.ControlPlane) bool { return !holds(pushRulesOf(&plane)) })
+	for i := len(c.istiodRules); i < len(planes); i++ {
+		c.istiodRules = append(c.istiodRules, pushRulesOf(&planes[i]))
+	}
+	return !slices.ContainsFunc(c.istiodRules, func(rules pushRules) bool { return !holds(rules) })
 }
 
 // rulesOf returns how the istiod of a pair's proxies pushes after the change. Pods move to another revision only later, when they restart.
@@ -80,9 +83,11 @@ func pushRulesOf(plane *result.ControlPlane) pushRules {
 	}
 	behaviors := mesh.BehavioursOf(version)
 	rules := pushRules{PushBehaviors: behaviors.Push, skipsHiddenServices: behaviors.HiddenWithoutEndpoints, plane: plane}
-	rules.filtersGatewayClusters, _ = strconv.ParseBool(plane.Flags["PILOT_FILTER_GATEWAY_CLUSTER_CONFIG"])
-	rules.authorizesRoutes, _ = strconv.ParseBool(plane.Flags["ENABLE_GATEWAY_API_HTTPROUTE_AUTH"])
-	rules.proxiesFetchJWKS = slices.Contains([]string{"hybrid", "true", "envoy"}, plane.Flags["PILOT_JWT_ENABLE_REMOTE_JWKS"])
+	flags := mesh.FlagsOf(version, plane.Flags)
+	rules.tracksUnreadyPods = behaviors.WorkloadHealth && (flags.SendUnhealthyEndpoints || flags.AutoSendUnhealthyEndpoints)
+	rules.filtersGatewayClusters = flags.FilterGatewayClusterConfig
+	rules.authorizesRoutes = flags.HTTPRouteAuth
+	rules.proxiesFetchJWKS = slices.Contains([]string{"hybrid", "true", "envoy"}, flags.RemoteJWKS)
 	rules.GatewayRoutesSkipClusters = rules.GatewayRoutesSkipClusters && !rules.filtersGatewayClusters
 	return rules
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/resource/trafficextension"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 	"github.com/mesh-audit/mesh-audit/internal/results/xdslist"
 )
@@ -105,7 +106,8 @@ type footprint struct {
 
 // selectorKinds apply to workloads without naming them.
 var selectorKinds = []string{
-	"Namespace", "Sidecar", "AuthorizationPolicy", "PeerAuthentication", "RequestAuthentication", "EnvoyFilter", "WasmPlugin", "NetworkPolicy",
+	"Namespace", "Sidecar", "AuthorizationPolicy", "PeerAuthentication", "RequestAuthentication", "EnvoyFilter",
+	"WasmPlugin", trafficextension.Kind, "NetworkPolicy",
 }
 
 var word = regexp.MustCompile(`[\w*][\w.*-]*`)

@@ -17,6 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
 	"github.com/mesh-audit/mesh-audit/internal/predict/xds/filter"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/resource/trafficextension"
 )
 
 // newCallout returns a callout about which only the cluster is known.
@@ -44,8 +45,16 @@ func jwksCallouts(view *mesh.View) (list []declaredCallout) {
 
 func pluginCallouts(view *mesh.View) (list []declaredCallout) {
 	for _, plugin := range cmp.Or(view.Policies, &mesh.Policies{}).WasmPlugins {
-		for _, ref := range clusterReferences(plugin.Spec.GetPluginConfig().AsMap(), clusterReference{}) {
-			list = append(list, declaredCallout{Callout: newCallout(ref.cluster, plugin.Ref(), "spec.pluginConfig"), policy: plugin.Spec})
+		field := "spec.pluginConfig"
+		refs := clusterReferences(plugin.Spec.GetPluginConfig().AsMap(), clusterReference{})
+		if script := view.Policies.Script(plugin); script != "" {
+			field = "spec.lua.inlineCode"
+			refs = clusterReferences(script, clusterReference{typeURL: "envoy.extensions.filters.http.lua.v3.Lua"})
+		} else if plugin.Kind == trafficextension.Kind {
+			field = "spec.wasm.pluginConfig"
+		}
+		for _, ref := range refs {
+			list = append(list, declaredCallout{Callout: newCallout(ref.cluster, plugin.Ref(), field), policy: plugin.Spec})
 		}
 	}
 	return list

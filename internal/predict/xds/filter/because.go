@@ -67,7 +67,7 @@ func (b *Builder) policyReasons(p *mesh.Proxy, class Class, svc *mesh.Service, r
 		}
 	}
 	for _, plugin := range b.wasmPlugins(p, svc) {
-		add(rule, plugin.Ref(), "this WasmPlugin adds an Envoy filter")
+		add(rule, plugin.Ref(), "this "+mesh.PluginKind(plugin)+" adds an Envoy filter")
 	}
 	return ids
 }

@@ -90,7 +90,7 @@ func (b *Builder) ExtensionConfigs(p *mesh.Proxy, listeners []*result.Resource) 
 	for _, plugin := range plugins {
 		name := b.extensionName(plugin)
 		if config := b.wasmConfig(p, plugin, name); config != nil && slices.Contains(names, name) {
-			add(config, result.Reason{Rule: "SIZE-27", Object: plugin.Ref(), Text: "the WasmPlugin applies to the proxy"})
+			add(config, result.Reason{Rule: "SIZE-27", Object: plugin.Ref(), Text: "the " + mesh.PluginKind(plugin) + " applies to the proxy"})
 		}
 	}
 	slices.SortStableFunc(out, func(x, y *result.Resource) int { return cmp.Compare(x.Name, y.Name) })

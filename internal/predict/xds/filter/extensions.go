@@ -7,13 +7,16 @@ import (
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
+	luav3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/lua/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	extensions "istio.io/api/extensions/v1alpha1"
 	typev1beta1 "istio.io/api/type/v1beta1"
 
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/envoy"
 	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/resource/trafficextension"
 )
 
 // extensionPhase is where in a chain a WasmPlugin goes.
@@ -55,7 +58,8 @@ func (b *Builder) wasmPlugins(p *mesh.Proxy, svc *mesh.Service) []*snapshot.Conf
 	var out []*snapshot.Config[*extensions.WasmPlugin]
 	for _, namespace := range lookedInto(p.Namespace, b.View.RootNamespace, namespaceOf(svc)) {
 		for _, plugin := range b.View.Policies.WasmPlugins {
-			if plugin.Namespace != namespace || plugin.Spec.GetUrl() == "" || !scope.AttachesForService(plugin.Spec, namespace, p, svc) {
+			hasCode := plugin.Spec.GetUrl() != "" || b.View.Policies.Script(plugin) != ""
+			if plugin.Namespace != namespace || !hasCode || !scope.AttachesForService(plugin.Spec, namespace, p, svc) {
 				continue
 			}
 			if _, err := url.Parse(plugin.Spec.GetUrl()); err == nil {
@@ -98,9 +102,11 @@ func pluginMatches(spec *extensions.WasmPlugin, class Class, port int) bool {
 func (b *Builder) extensionName(plugin *snapshot.Config[*extensions.WasmPlugin]) string {
 	name := plugin.Namespace + "." + plugin.Name
 	switch v := b.View.Version; {
+	case plugin.Kind == trafficextension.Kind:
+		return "extensions.istio.io/trafficextension/" + name
 	case !v.AtLeast(1, 26, 0):
 		return "extenstions.istio.io/wasmplugin/" + name
-	case !v.AtLeast(1, 30, 0):
+	case !b.View.Behaviours.TrafficExtensions:
 		return "extensions.istio.io/wasmplugin/" + name
 	}
 	return "extensions.istio.io/trafficextension/" + name + "~istio-translated-wasmplugin"
@@ -119,15 +125,24 @@ func (e chainExtensions) http(phase extensionPhase) []*hcmv3.HttpFilter {
 	var out []*hcmv3.HttpFilter
 	for _, plugin := range e.plugins {
 		if plugin.Spec.GetPhase() == phase {
-			out = append(out, &hcmv3.HttpFilter{
-				Name: e.b.extensionName(plugin),
-				ConfigType: &hcmv3.HttpFilter_ConfigDiscovery{
-					ConfigDiscovery: e.source("envoy.extensions.filters.http.wasm.v3.Wasm", "envoy.extensions.filters.http.rbac.v3.RBAC"),
-				},
-			})
+			out = append(out, e.httpFilter(plugin))
 		}
 	}
 	return out
+}
+
+// httpFilter contains a Lua script, but only refers to a Wasm module.
+func (e chainExtensions) httpFilter(plugin *mesh.Plugin) *hcmv3.HttpFilter {
+	filter := &hcmv3.HttpFilter{Name: e.b.extensionName(plugin)}
+	if script := e.b.View.Policies.Script(plugin); script != "" {
+		code := &corev3.DataSource{Specifier: &corev3.DataSource_InlineString{InlineString: script}}
+		filter.ConfigType = &hcmv3.HttpFilter_TypedConfig{TypedConfig: envoy.ToAny(&luav3.Lua{DefaultSourceCode: code})}
+		return filter
+	}
+	filter.ConfigType = &hcmv3.HttpFilter_ConfigDiscovery{
+		ConfigDiscovery: e.source("envoy.extensions.filters.http.wasm.v3.Wasm", "envoy.extensions.filters.http.rbac.v3.RBAC"),
+	}
+	return filter
 }
 
 // network are the network filters of a phase.
