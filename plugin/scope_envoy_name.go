@@ -5,8 +5,31 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/hostreport"
+	"github.com/mesh-audit/mesh-audit/internal/load/input"
 	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
+
+// namesEnvoyResource reports whether the value of --host can be a cluster or listener, and is not the name of a Service.
+func namesEnvoyResource(snap *snapshot.Snapshot, name string) bool {
+	for i := range snap.Services {
+		if snap.Services[i].Name == name {
+			return false
+		}
+	}
+	return hostreport.IsEnvoyName(name) || hostreport.MayBeEnvoyName(snap, name)
+}
+
+// reportEnvoyNameOfProxy reports whether the named proxy has the cluster or listener in --host.
+func (o *scopeOptions) reportEnvoyNameOfProxy(g *global, in *input.Mesh) error {
+	o.selection.preferContextNamespace(in.Snapshot)
+	if err := o.selection.resolve(in); err != nil {
+		return err
+	}
+	question := o.hostQuestion(g, in, []string{o.host}, o.selection.Selection)
+	question.namesProxy = true
+	return question.answer(g, in)
+}
 
 func envoyNameMisuse(name string) error {
 	return usageError("%s is an Envoy cluster or listener. Its report requires -o text, json or yaml, "+

@@ -82,6 +82,7 @@ func (o *scopeOptions) reportNamedHosts(g *global, in *input.Mesh, notFound erro
 		selected.Namespace = g.selectedNamespace()
 	}
 	question := o.hostQuestion(g, in, hosts, selected)
+	question.prefersEnvoyName = mayBeEnvoyName
 	if hosts[0] == o.selection.asked {
 		question.notFound = notFound
 	}
@@ -108,6 +109,10 @@ type hostQuestion struct {
 	table    report.ScopeOptions
 	notFound error // replaces the error for an unknown host; can be nil
 	misuse   error // replaces the report of a known host; can be nil
+	// namesProxy is true if selected has a proxy's name.
+	namesProxy bool
+	// prefersEnvoyName selects the cluster or listener if a host has the same name.
+	prefersEnvoyName bool
 	// adviseOnTraffic edits the options of the text report if suggest would reject the traffic data. It can be nil.
 	adviseOnTraffic func(*audit.Computation, *dependency.Index, *report.ScopeOptions)
 }
@@ -145,21 +150,24 @@ func (q hostQuestion) answer(g *global, in *input.Mesh) error {
 	var reports []*result.HostReport
 	reporter := hostreport.New(computed)
 	reporter.ListsResources = q.table.All
-	hasSelection := q.selected.Namespace != "" || q.selected.Labels != nil
+	hasSelection := q.namesProxy || q.selected.Namespace != "" || q.selected.Labels != nil
 	if hasSelection && !isData {
 		reporter.Select(q.selected)
 	}
 	for _, name := range q.hosts {
-		resources, err := q.envoyNameReports(reporter, computed, name)
-		if err != nil {
-			return err
-		}
-		if len(resources) > 0 {
-			reports = append(reports, resources...)
-			continue
-		}
 		bare, _, _ := strings.Cut(name, ":")
 		host, found := reporter.Find(spellingsOf(computed.Mesh(), name, g.namespaceOfService(in.Snapshot, bare))...)
+		isDefinedHost := found && !hostname.IsWildcard(host)
+		if q.prefersEnvoyName || !isDefinedHost {
+			resources, err := q.envoyNameReports(reporter, computed, name)
+			if err != nil {
+				return err
+			}
+			if len(resources) > 0 {
+				reports = append(reports, resources...)
+				continue
+			}
+		}
 		if !found {
 			return cmp.Or(q.notFound, usageError("the mesh has no host %s", unknownHostText(computed.Mesh(), name)))
 		}

@@ -43,8 +43,11 @@ func MayBeEnvoyName(snap *snapshot.Snapshot, name string) bool {
 	return false
 }
 
-// parseListener reads ADDRESS_PORT. An IPv6 address can be in brackets.
+// parseListener reads ADDRESS_PORT, or ADDRESS:PORT as in an access log. An IPv6 address can be in brackets.
 func parseListener(name string) (bind netip.AddrPort, isListener bool) {
+	if logged, err := netip.ParseAddrPort(name); err == nil {
+		return logged, true
+	}
 	host, number, _ := strings.Cut(name, "_")
 	address, badAddress := netip.ParseAddr(strings.Trim(host, "[]"))
 	port, badPort := strconv.ParseUint(number, 10, 16)
