@@ -28,12 +28,12 @@ func DiffMarkdown(out io.Writer, d *result.Diff) error {
 	environments := detailed(environmentsOf(d))
 	names := listText(mapped(environments, func(e environment) string { return e.Environment }), namedClients)
 	m.add(strings.TrimSuffix("### mesh-audit: "+plain(names), ": ") + "\n")
-	verdictAndCause := func(e environment) string { return Verdict(e.Diff) + viewOf(e.Diff).headlineLocation() }
+	verdictAndCause := func(e environment) string { return Verdict(e.Diff) + viewOf(e.Diff).commentCause() }
 	for _, same := range groupBy(environmentsOf(d), verdictAndCause) {
 		m.open(same[0].Diff)
 		m.add("\n**" + plainSentences(prefixOf(same)+Verdict(same[0].Diff)+notCheckedText(same[0].Diff)) + "**\n")
-		if location := m.view.headlineLocation(); location != "" {
-			m.add("\n**Cause:** " + plain(location) + "\n")
+		if cause := m.view.commentCause(); cause != "" {
+			m.add("\n**Cause:** " + plain(cause) + "\n")
 		}
 		m.action()
 	}
@@ -60,6 +60,15 @@ func DiffMarkdown(out io.Writer, d *result.Diff) error {
 		m.left += reserved
 	}
 	return m.write(out, "diff")
+}
+
+// commentCause returns the line below a comment's headline, or "". It names the edit that exceeds a size limit, unless the headline does.
+func (v *diffView) commentCause() string {
+	if sizeGate(v.Diff) == nil || v.LargeGrowth != nil || v.sharedCause() == nil {
+		return v.headlineLocation()
+	}
+	cause, _ := v.cause()
+	return cause
 }
 
 // open selects the report to write. A view remembers the edits that it has described.

@@ -95,7 +95,8 @@ func Remedies(ctx context.Context, growth Growth) ([]result.Remedy, error) {
 		return nil, nil
 	}
 	sidecars := newProposer(r, ev, newDailyCheck(r, ev, nil).findOmissions())
-	f := &remedyFinder{newAdvisor(sidecars), sidecars, grownPods(d, size), size.TotalBytes * minRemedyPercent / 100, growth}
+	minSaving := max(1, size.TotalBytes*minRemedyPercent/100)
+	f := &remedyFinder{newAdvisor(sidecars), sidecars, grownPods(d, size), minSaving, growth}
 	if len(causes) > 0 && causes[0].Kind == "Sidecar" { // a widened or removed Sidecar imports services that did not change
 		return f.sidecarRemedy()
 	}

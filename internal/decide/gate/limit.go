@@ -22,9 +22,15 @@ type limit struct {
 	isCeiling bool // it limits the size after the change, instead of the growth
 }
 
-// isExceededBy is false for a size that does not grow, so a ceiling never blocks a repair.
+// negligibleGrowth is the growth, in bytes, that a proxy above a ceiling can have. A longer timeout or label adds a few bytes.
+// A pod's endpoint with its metadata, a listener, a route and a cluster each add more.
+const negligibleGrowth = 64
+
+// isExceededBy is false for a size that does not grow, so a ceiling never blocks a reduction.
 func (l *limit) isExceededBy(g result.Growth) bool {
 	switch {
+	case l.isCeiling && float64(g.Base) > l.amount:
+		return g.Delta() > negligibleGrowth
 	case l.isCeiling:
 		return g.Delta() > 0 && float64(g.Head) > l.amount
 	case !l.isPercent:
