@@ -190,6 +190,7 @@ var closeReasons = map[dataplane.Reason]string{
 	dataplane.DeniedByPolicy:    "denied by an AuthorizationPolicy",
 	dataplane.NoFilterChain:     "no matching filter chain",
 	dataplane.ProtocolMismatch:  "the port expects HTTP",
+	dataplane.ReservedPort:      "the sidecar itself uses this port",
 	dataplane.NoCluster:         "no cluster",
 	dataplane.NoHealthyUpstream: "no healthy upstream",
 }

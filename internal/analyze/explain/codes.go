@@ -63,6 +63,7 @@ var codes = []result.Code{
 		"internalTrafficPolicy is Local, and no endpoint is on the client's node",
 		"a ServiceEntry with resolution STATIC has no endpoints",
 		"REGISTRY_ONLY sends connections for unknown hosts to BlackHoleCluster",
+		"a TLS route leads to a host with resolution DYNAMIC_DNS",
 	}, Runtime: "outlier detection has ejected all endpoints"},
 	{Name: "UO", Status: "503", Title: "upstream overflow",
 		Means: "A circuit breaker limit on connections, pending requests or concurrent requests was reached.", Causes: []string{

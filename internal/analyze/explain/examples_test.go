@@ -288,6 +288,15 @@ var examples = map[dataplane.Reason]example{
 			tlsTo("cart", "mode: ISTIO_MUTUAL"),
 		request: "shop/web tcp://cart:80", blames: "DestinationRule tls",
 	},
+	dataplane.ReservedPort: {mesh: edited(shop, "8080", "15006"), request: webToCart, blames: "Service cart"},
+	dataplane.SNINotResolved: {
+		mesh: shop + istiod("") +
+			object("ServiceEntry", "shop/api", "hosts: ['*.example.org']", "resolution: DYNAMIC_DNS",
+				"ports: [{name: tls, number: 443, protocol: TLS}]") +
+			object("VirtualService", "shop/api", "hosts: ['*.example.org']",
+				"tls: [{match: [{sniHosts: ['*.example.org']}], route: [{destination: {host: '*.example.org'}}]}]"),
+		request: "shop/web https://api.example.org", blames: "VirtualService api",
+	},
 	dataplane.OriginalDestination: {
 		mesh: edited(shop, cartService, edited(cartService, "ports:", "clusterIP: None, ports:")) + external("number: 80, protocol: HTTP") +
 			object("VirtualService", "shop/api", "hosts: [api.example.org]", "http: [{"+toCart+"}]"),

@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -170,6 +171,32 @@ func registryOnlyText(t *traced) string {
 
 func registryOnlyCauses(t *traced) []result.Cause {
 	return append(t.unrouted(t.last), t.causes.RegistryOnly(t.last.Proxy))
+}
+
+func reservedPortText(t *traced) string {
+	return fmt.Sprintf("%s closes connections to port %d, which the sidecar itself uses", t.at(), t.last.Port())
+}
+
+func reservedPortCauses(t *traced) []result.Cause {
+	c := result.Cause{Text: fmt.Sprintf("Istio reserves port %d for the sidecar. Move the application to another port", t.last.Port())}
+	if host := cmp.Or(t.end.Path.Backend().Host, t.host); host != "" {
+		c.Object = t.serviceRef(t.last.Proxy, host)
+		c.Field = "spec.ports"
+	}
+	return []result.Cause{c}
+}
+
+func sniNotResolvedText(t *traced) string {
+	return t.at() + " cannot resolve the server name for " + t.upstream() + ", which has resolution DYNAMIC_DNS"
+}
+
+func sniNotResolvedCauses(t *traced) []result.Cause {
+	route, field := t.chainObject(t.last)
+	return []result.Cause{{
+		Object: cmp.Or(route, t.serviceRef(t.last.Proxy, envoy.ParseClusterName(t.response().Cluster).Host)), Field: field,
+		Text: "istiod adds no DNS lookup to a TLS or TCP route, so the route cannot lead to a DYNAMIC_DNS host. " +
+			"Use a waypoint, or list exact hosts with resolution DNS",
+	}}
 }
 
 func otherHostText(t *traced) string {

@@ -59,6 +59,8 @@ func init() {
 			text: noUpstreamText, causes: afterBypass(noUpstreamCauses), fixes: editCause, mistake: true, excused: lacksEndpoints,
 		},
 		dataplane.RegistryOnly:        {text: registryOnlyText, causes: registryOnlyCauses, fixes: editCause},
+		dataplane.ReservedPort:        {text: reservedPortText, causes: reservedPortCauses},
+		dataplane.SNINotResolved:      {text: sniNotResolvedText, causes: sniNotResolvedCauses, mistake: true},
 		dataplane.CapturedByOtherHost: {text: otherHostText, causes: otherHostCauses, fixes: editCause},
 		dataplane.ProtocolMismatch:    {text: protocolText, causes: afterBypass(protocolCauses), fixes: editCause},
 		dataplane.DirectResponse:      {text: directResponseText, causes: directResponseCauses},

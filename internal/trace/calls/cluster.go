@@ -29,6 +29,7 @@ type cluster struct {
 	perCall   func(received *Call, sentAuthority string) []Endpoint // nil: the endpoints are there
 	problem   string                                                // a type that is not modelled
 	named     bool                                                  // some endpoint is a DNS name
+	dynamic   bool                                                  // a dynamic forward proxy
 	uncertain []string                                              // fields that are not simulated
 }
 
@@ -131,6 +132,7 @@ func (c *cluster) discover() {
 	switch custom := c.message.GetClusterType(); {
 	case custom == nil || strings.Contains(custom.GetTypedConfig().GetTypeUrl(), ".clusters.dns."):
 	case strings.Contains(custom.GetTypedConfig().GetTypeUrl(), ".clusters.dynamic_forward_proxy."):
+		c.dynamic = true
 		c.perCall = func(received *Call, sentAuthority string) []Endpoint {
 			if received.Protocol == TCP && len(received.TLS) > 0 {
 				return only(Endpoint{Name: received.TLS[0].ServerName})
@@ -226,6 +228,10 @@ func (w *walk) upstream(t trail, name string, notFound int, out Call) {
 	switch {
 	case c.problem != "":
 		w.unjudged(t, c.problem)
+		return
+	case c.dynamic && notFound == 0 && !w.resolvesSNI:
+		// Unlike the HTTP router, the TCP proxy does not wait for the cluster's own lookup, which also assumes port 80.
+		w.end(t, Outcome{Fate: Refused, Flag: "UH", Details: UnresolvedServerName, Cluster: name})
 		return
 	case len(endpoints) == 0:
 		w.end(t.step(Step{Stage: Endpoints, Name: name, Of: c.known}), Outcome{Fate: Refused, Status: status, Flag: "UH", Details: "no_healthy_upstream", Cluster: name})

@@ -110,6 +110,8 @@ func (w *walk) enter(t trail, c *chain) {
 			switch kind := filterKind(f.GetName(), f.GetTypedConfig()); {
 			case kind == "sni_cluster":
 				cluster = w.sni
+			case kind == "sni_dynamic_forward_proxy" && i < len(c.filters)-1:
+				w.resolvesSNI = true
 			case kind == "ext_authz" || strings.Contains(kind, "ratelimit") || kind == "wasm" || kind == "connection_limit" || kind == "lua",
 				f.GetConfigDiscovery() != nil && i < len(c.filters)-1:
 				step.Note = "may deny the connection"

@@ -46,6 +46,7 @@ const (
 	NoClientCertificate    = "no client certificate"
 	WrongClientCertificate = "the server does not accept the identity in the client certificate"
 	InvalidTrustRoots      = "the CA certificate reference is invalid"
+	UnresolvedServerName   = "no filter resolves the server name for the DYNAMIC_DNS host"
 	ProxyProtocolTwice     = "the listener has two PROXY protocol filters, but a connection has only one PROXY header"
 	UnexpectedProxyHeader  = "the listener does not expect the PROXY protocol header that the client sends"
 	MissingProxyHeader     = "the listener requires a PROXY protocol header, but the client sends none"

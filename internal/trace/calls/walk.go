@@ -13,8 +13,10 @@ type walk struct {
 	replies *replies // nil: the proxy's own responses are not changed
 	// istioALPN is whether Istio's filter names the protocol inside of TLS upstream.
 	istioALPN bool
-	manager   *manager // nil: of a connection
-	branches  []Branch
+	// resolvesSNI is whether a network filter has looked up the server name for a dynamic forward proxy cluster.
+	resolvesSNI bool
+	manager     *manager // nil: of a connection
+	branches    []Branch
 }
 
 // trail is a branch that has not ended.

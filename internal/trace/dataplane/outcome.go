@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"strings"
 
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/predict/envoy"
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
@@ -32,12 +35,14 @@ const (
 	DirectResponse    Reason = "DirectResponse"
 	Passthrough       Reason = "Passthrough"
 	RegistryOnly      Reason = "RegistryOnly"
+	ReservedPort      Reason = "ReservedPort"
 	InvalidToken      Reason = "InvalidToken"
 	NoListener        Reason = "NoListener"
 	NoFilterChain     Reason = "NoFilterChain"
 	NoRoute           Reason = "NoRoute"
 	NoCluster         Reason = "NoCluster"
 	NoHealthyUpstream Reason = "NoHealthyUpstream"
+	SNINotResolved    Reason = "SNINotResolved"
 	ProtocolMismatch  Reason = "ProtocolMismatch"
 	FaultInjected     Reason = "FaultInjected"
 	AuthorizerFailed  Reason = "AuthorizerFailed"
@@ -265,8 +270,12 @@ func envoyReason(received *calls.Call, b *calls.Branch) Reason {
 		return RedirectedToHTTPS
 	case o.Location != "":
 		return Redirected
-	case o.Cluster == envoy.BlackHoleCluster, route != nil && route.Name == "block_all":
+	case o.Cluster == envoy.BlackHoleCluster && guardsOwnPort(b):
+		return ReservedPort
+	case o.Cluster == envoy.BlackHoleCluster && isOutboundConnection(b), route != nil && route.Name == "block_all":
 		return RegistryOnly
+	case o.Details == calls.UnresolvedServerName:
+		return SNINotResolved
 	case o.Fate == Delivered, o.Details == "direct_response":
 		return DirectResponse
 	case o.Details == calls.InvalidTrustRoots:
@@ -279,4 +288,16 @@ func envoyReason(received *calls.Call, b *calls.Branch) Reason {
 		return InvalidToken
 	}
 	return cmp.Or(reasonByFlag[o.Flag], RejectedByProxy)
+}
+
+// guardsOwnPort reports whether a connection reached the filter chain that closes connections to a port of the sidecar itself.
+func guardsOwnPort(b *calls.Branch) bool {
+	chain, _ := cmp.Or(b.At(calls.Chain), &calls.Step{}).Message.(*listenerv3.FilterChain)
+	return strings.HasSuffix(chain.GetName(), "-blackhole") && chain.GetFilterChainMatch().GetDestinationPort() != nil
+}
+
+// isOutboundConnection reports whether the outbound traffic policy can have chosen the cluster. For HTTP, it chooses a route instead.
+func isOutboundConnection(b *calls.Branch) bool {
+	listener, _ := cmp.Or(b.At(calls.Listener), &calls.Step{}).Message.(*listenerv3.Listener)
+	return b.At(calls.Route) == nil && listener.GetTrafficDirection() == corev3.TrafficDirection_OUTBOUND
 }
