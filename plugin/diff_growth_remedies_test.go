@@ -122,6 +122,15 @@ func TestExistingServiceNeedsTrafficData(t *testing.T) {
 		`suggest --prometheus auto`, `!exportTo`)
 }
 
+// The DNS names of a new StatefulSet's pods are new hosts too, so no existing client depends on them.
+func TestNewHeadlessServiceIsExported(t *testing.T) {
+	mesh := append(teamMesh("none"), meshtest.Object("PeerAuthentication", "istio-system/default", "mtls: {mode: STRICT}"))
+	mesh = replaced(mesh, "istio-injection: disabled", "istio-injection: enabled")
+	store := replaced(headless(90, "", "name: tcp, port: 9092"), "replicas: 90,", "replicas: 90, serviceName: store,")
+	_, out, _ := run(t, "diff", writeMesh(t, mesh), writeMesh(t, slices.Concat(mesh, store)), "--fail-on", "bytes>10%")
+	expectText(t, strings.Join(strings.Fields(out), " "), `Annotate Service data/store with networking.istio.io/exportTo`)
+}
+
 // The namespace of a ServiceEntry always receives it, so exportTo cannot limit the growth of every proxy.
 func TestNextStepMeetsTheBudget(t *testing.T) {
 	mesh := teamMesh("none")

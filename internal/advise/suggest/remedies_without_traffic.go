@@ -3,6 +3,7 @@ package suggest
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
@@ -94,9 +95,12 @@ func (f *remedyFinder) keepsExistingHosts(note *Note, changed *audit.Computation
 	return !slices.ContainsFunc(d.Calls, losesExistingHost), nil
 }
 
+// isNewHost also reports the DNS name of a pod of a new headless Service.
 func (f *remedyFinder) isNewHost(host string) bool {
+	_, parent, _ := strings.Cut(host, ".")
 	defines := func(svc *mesh.Service) bool {
-		return !f.growth.BaseHosts.Has(svc.Host) && hostname.Within(host, svc.Host)
+		namesPod := isHeadlessService(svc) && svc.Host == parent
+		return !f.growth.BaseHosts.Has(svc.Host) && (namesPod || hostname.Within(host, svc.Host))
 	}
 	return !f.growth.BaseHosts.Has(host) &&
 		slices.ContainsFunc(f.views, func(view *mesh.View) bool { return slices.ContainsFunc(view.Services, defines) })
