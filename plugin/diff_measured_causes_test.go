@@ -1,6 +1,7 @@
 package plugin_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -156,11 +157,11 @@ func TestOnlyHarmlessEditsLeaveProxiesTheSame(t *testing.T) {
 	base := newStore()
 	mapsPool := storeEdit{"DestinationRule store/maps", "host: maps.example, " + smallPool}
 	text := storeText(t, base, base.with(newHost, mapsPool, idleTelemetry), "--all")
-	expectText(t, text, `Cause: ServiceEntry store/maps`, `!probably`,
+	expectText(t, text, `Cause: ServiceEntry store/maps`,
 		`Changes that (leave|apply).* Telemetry store/unused`, `!Changes that (leave|apply)[^:]* DestinationRule store/maps`)
 }
 
-func TestInferredCausesAreProbable(t *testing.T) {
+func TestInferredCausesAreNotStated(t *testing.T) {
 	base := newStore()
 	withHosts := func(n int) storeMesh {
 		head := base
@@ -170,15 +171,19 @@ func TestInferredCausesAreProbable(t *testing.T) {
 		}
 		return head
 	}
-	expectText(t, storeText(t, base, withHosts(7).with(outboundFilter), "--all"), `cause: EnvoyFilter store/outbound`, `!probably`)
-	expectText(t, storeText(t, base, withHosts(8).with(outboundFilter), "--all"), `cause: probably EnvoyFilter store/outbound`)
-	expectText(t, storeText(t, base, withHosts(8).with(knownOutage), "--fail-on", "lost"), `\), from Service billing/taxes`)
+	expectText(t, storeText(t, base, withHosts(7).with(outboundFilter), "--all"), `cause: EnvoyFilter store/outbound`)
+	expectText(t, storeText(t, base, withHosts(8).with(outboundFilter), "--all"),
+		`!cause: (probably )?EnvoyFilter`, `api3\.example impact: [^+~]* cause: ServiceEntry store/api3 added`)
+	for _, format := range []string{"markdown", "html"} {
+		expectText(t, storeText(t, base, withHosts(8).with(outboundFilter), "-o", format), `!(Cause:|from|probably) .?EnvoyFilter`)
+	}
+	expectText(t, storeText(t, base, withHosts(8).with(knownOutage), "--fail-on", "lost"), `from Service billing/taxes`)
 	largeFilter := storeEdit{outboundFilter.resource, strings.Replace(outboundFilter.spec, "-- ", "-- "+strings.Repeat("x", 20_000), 1)}
 	expectText(t, storeText(t, base, withHosts(8).with(largeFilter), "--fail-on", "lost"), `\) because of EnvoyFilter store/outbound`)
 }
 
 // With nine edits, a search confirms only the main cause of the largest growth. The cause in another namespace is inferred.
-func TestOtherCausesOfGrowthAreProbable(t *testing.T) {
+func TestInferredCausesOfGrowthAreNotCounted(t *testing.T) {
 	filter := func(namespace string, bytes int) storeEdit {
 		spec := strings.Replace(outboundFilter.spec, "-- ", "-- "+strings.Repeat("x", bytes), 1)
 		return storeEdit{"EnvoyFilter " + namespace + "/outbound", spec}
@@ -189,5 +194,40 @@ func TestOtherCausesOfGrowthAreProbable(t *testing.T) {
 	for i := range 7 {
 		head = head.with(storeEdit{fmt.Sprint("Telemetry store/unused", i), idleTelemetry.spec})
 	}
-	expectText(t, storeText(t, base, head, "--fail-on", "lost"), `because of EnvoyFilter store/outbound and probably \d+ other change`)
+	expectText(t, storeText(t, base, head, "--fail-on", "lost"), `because of EnvoyFilter store/outbound\. `)
+}
+
+// Every proxy gains the cluster of a Service that is assumed for a new route. Reverting another edit leaves that cluster in place.
+func TestClearedEditIsNoCause(t *testing.T) {
+	route := func(namespace, routes string) string {
+		return meshtest.Object("VirtualService", namespace+"/site", "hosts: ["+namespace+".example.com]", "gateways: [edge/public]",
+			"http: ["+routes+"]")
+	}
+	const toWeb = "route: [{destination: {host: web}}]"
+	const toSearch = "{match: [{uri: {prefix: /search}}], route: [{destination: {host: search.catalog.svc.cluster.local, port: {number: 80}}}]}"
+	mesh := []string{
+		meshtest.Namespaces("edge", "shop", "blog"), meshtest.GatewayWorkload("edge/ingress"),
+		meshtest.Object("Gateway", "edge/public", "selector: {app: ingress}",
+			"servers: [{port: {number: 80, name: http, protocol: HTTP}, hosts: ['*']}]"),
+	}
+	for _, namespace := range []string{"shop", "blog"} {
+		mesh = append(mesh, meshtest.Workload{Name: namespace + "/web"}.String(),
+			meshtest.Object("Service", namespace+"/web", "selector: {app: web}", "ports: [{name: http, port: 80}]"))
+	}
+	base := writeMesh(t, slices.Concat(mesh, []string{route("shop", "{"+toWeb+"}"), route("blog", "{"+toWeb+"}")}))
+	head := writeMesh(t, slices.Concat(mesh, []string{route("shop", toSearch+", {"+toWeb+"}"), route("blog", "{timeout: 5s, "+toWeb+"}")}))
+	_, out, errs := run(t, "diff", base, head, "-o", "json")
+	d := &result.Diff{}
+	if err := json.Unmarshal([]byte(out), d); err != nil {
+		t.Fatalf("%v: %s", err, errs)
+	}
+	assumed := slices.DeleteFunc(d.Changes, func(c result.Change) bool { return !c.Assumed })
+	if len(assumed) == 0 {
+		t.Fatal("no Service is assumed")
+	}
+	for _, c := range assumed {
+		if causes := inputNames(d, c.Inputs); slices.Contains(causes, "VirtualService blog/site") {
+			t.Errorf("%v has the causes %v", effectsOf(&c), causes)
+		}
+	}
 }

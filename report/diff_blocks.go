@@ -15,8 +15,9 @@ import (
 // same proxies: what a reader wants to be told once.
 type block struct {
 	kind     result.ChangeKind
-	inputs   []*result.Input
-	reason   string // the inputs in words
+	inputs   []*result.Input // including inferred ones, which only order the report
+	causes   []*result.Input // that the report states
+	reason   string          // the causes in words
 	audience *result.Audience
 	changes  []*result.Change
 	folded   *result.FoldedChanges // of one of the changes; can be nil
@@ -62,7 +63,7 @@ func (v *diffView) blocks() []*block {
 		if b.changes[0].Measured {
 			conjunction = " and "
 		}
-		b.reason = v.probably(b.changes[0].Inputs...) + v.because(b.inputs, conjunction)
+		b.reason = v.because(b.causes, conjunction)
 	}
 	return blocks
 }
@@ -78,17 +79,18 @@ func compareKinds(x, y result.ChangeKind) int {
 // blocksWithoutReasons does not describe the causes, so their edited fields can still appear later in the report.
 func (v *diffView) blocksWithoutReasons() []*block {
 	type key struct {
-		kind        result.ChangeKind
-		inputs, who string
+		kind                result.ChangeKind
+		inputs, causes, who string
 	}
 	index := map[key]*block{}
 	var out []*block
 	for _, t := range v.tellings() {
 		c := t.change
-		k := key{c.Kind, strings.Join(c.Inputs, ","), strings.Join(t.groups, ",")}
+		causes := v.proven.of(c)
+		k := key{c.Kind, strings.Join(c.Inputs, ","), strings.Join(causes, ","), strings.Join(t.groups, ",")}
 		b := index[k]
 		if b == nil {
-			b = &block{kind: c.Kind, audience: v.audienceOf(t.groups)}
+			b = &block{kind: c.Kind, causes: v.inputsByID(causes), audience: v.audienceOf(t.groups)}
 			for _, id := range c.Inputs {
 				b.inputs = append(b.inputs, v.inputs[id])
 			}
@@ -220,7 +222,7 @@ func workloadName(g *result.DiffGroup) string {
 
 // why names the causes of a block.
 func (b *block) why() string {
-	if len(b.inputs) == 0 {
+	if len(b.causes) == 0 {
 		return "unknown"
 	}
 	return b.reason

@@ -212,7 +212,11 @@ func (m *markdown) list(entries []string) {
 func (m *markdown) block(b *block) string {
 	var s strings.Builder
 	proxies := m.view.who(b.audience, b.inputs, diffWorkloads)
-	fmt.Fprintf(&s, "- %s on %s. Cause: %s\n", changeKinds[b.kind].heading, plain(proxies), plain(b.why()))
+	fmt.Fprintf(&s, "- %s on %s.", changeKinds[b.kind].heading, plain(proxies))
+	if len(b.causes) > 0 {
+		s.WriteString(" Cause: " + plain(b.why()))
+	}
+	s.WriteString("\n")
 	if b.exceeds(diffLines) {
 		fmt.Fprintf(&s, "  - %s\n", plain(b.summary()))
 		return s.String()

@@ -78,8 +78,8 @@ func (v *diffView) largestCauseText() string {
 	}
 	bytes := v.budgetBytes()
 	causes := bytecause.LargestFirst(bytes, 1)
-	if len(causes) == 0 || len(causes) > 1 && bytes[causes[0]] == bytes[causes[1]] {
+	if len(causes) == 0 || !v.proven.ofSize.Has(causes[0]) || len(causes) > 1 && bytes[causes[0]] == bytes[causes[1]] {
 		return ""
 	}
-	return "The largest part " + v.probably(causes[0]) + "comes from " + sizeCause(v.inputs[causes[0]]) + "."
+	return "The largest part comes from " + sizeCause(v.inputs[causes[0]]) + "."
 }

@@ -1,8 +1,6 @@
 package report
 
 import (
-	"k8s.io/apimachinery/pkg/util/sets"
-
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/results/reason"
 )
@@ -14,9 +12,9 @@ type diffView struct {
 	inputs    map[string]*result.Input
 	groups    map[string]*result.DiffGroup
 	audiences map[string]*result.Audience
-	decides   map[string]bool  // inputs that add or remove proxies, affect a changed resource, or change an outcome, even temporarily
-	confirmed sets.Set[string] // inputs that a measurement or a search found to be a cause
-	told      map[string]bool  // inputs whose edited fields the report has already described
+	decides   map[string]bool // inputs that add or remove proxies, affect a changed resource, or change an outcome, even temporarily
+	proven    provenCauses
+	told      map[string]bool // inputs whose edited fields the report has already described
 	clients   map[string]result.ClientGroup
 	accessOf  map[*result.CallChange][]*result.AccessChange
 
@@ -32,7 +30,7 @@ type diffView struct {
 func viewOf(d *result.Diff) *diffView {
 	v := &diffView{
 		Diff: d, inputs: map[string]*result.Input{}, groups: map[string]*result.DiffGroup{}, audiences: map[string]*result.Audience{},
-		decides: map[string]bool{}, told: map[string]bool{}, confirmed: confirmedCauses(d),
+		decides: map[string]bool{}, told: map[string]bool{}, proven: newProvenCauses(d),
 	}
 	v.reasons = reason.Recorded(d)
 	v.failsOnlyOnDeclared = v.matchesCondition(unreachableCondition) && !v.matchesCondition("lost")
@@ -52,6 +50,9 @@ func viewOf(d *result.Diff) *diffView {
 	}
 	for i := range d.Changes {
 		for id := range d.Changes[i].BytesByInput {
+			v.decides[id] = true
+		}
+		for _, id := range v.proven.of(&d.Changes[i]) {
 			v.decides[id] = true
 		}
 	}

@@ -200,7 +200,7 @@ func (v *diffView) inputsSection() htmlreport.Section {
 	for i := range v.Inputs {
 		in := &v.Inputs[i]
 		proxies := htmlreport.Int(in.Proxies)
-		if in.Unknown {
+		if isInferred := in.Changes > 0 && !v.proven.ofSize.Has(in.ID); in.Unknown || isInferred {
 			proxies = htmlreport.Number(int64(in.Proxies), "unknown")
 		}
 		table.Add(htmlreport.Text(inputText(in)), proxies)

@@ -354,7 +354,9 @@ type Change struct {
 	Measured bool `json:"measured,omitempty"`
 	// BytesByInput has the measured size change for each input that affects this item, even if another input adds or removes it.
 	BytesByInput map[string]int64 `json:"-"`
-	Audience     string           `json:"audience"` // ID of the entry in "audiences" that lists the affected proxies
+	// DefinedBy has the IDs of the inputs that define the host whose configuration is gained or lost. They are causes without a measurement.
+	DefinedBy []string `json:"-"`
+	Audience  string   `json:"audience"` // ID of the entry in "audiences" that lists the affected proxies
 	// The smallest size change of any proxy; mostBytes is the largest.
 	LeastBytes int64 `json:"leastBytes"`
 	MostBytes  int64 `json:"mostBytes"`

@@ -39,6 +39,9 @@ func searchGrowthCause(ctx context.Context, base, head *snapshot.Snapshot, d *re
 	trial := growthTrial{placeholder.Counted(base), placeholder.Counted(head), d.Inputs, bytecause.Workload(d, growth)}
 	total := growth.Bytes.Delta()
 	cause, saved, err := trial.search(ctx, suspects[:1], total)
+	if err == nil && saved <= 0 {
+		growth.Inputs = slices.DeleteFunc(growth.Inputs, func(id string) bool { return id == cause })
+	}
 	if err == nil && 2*saved < total && len(suspects) > 1 {
 		cause, saved, err = trial.search(ctx, suspects[1:], total-saved)
 	}

@@ -22,7 +22,7 @@ type observedChange struct {
 func replaceChanges(d *result.Diff, observations []*observation) {
 	var changes []*observedChange
 	for i, o := range observations {
-		if i > 0 && observations[i-1].change == o.change && slices.Equal(observations[i-1].causes, o.causes) {
+		if i > 0 && observations[i-1].change == o.change && o.hasSameCauses(observations[i-1]) {
 			changes[len(changes)-1].add(o.sample, o.bytes)
 		} else {
 			changes = append(changes, o.asChange())
@@ -41,9 +41,14 @@ func replaceChanges(d *result.Diff, observations []*observation) {
 	d.SummarizeImpact(d.NotJudged == "")
 }
 
-// asChange keeps the inferred causes if no experiment reproduced the change.
+func (o *observation) hasSameCauses(other *observation) bool {
+	return slices.Equal(o.causes, other.causes) && (len(o.causes) > 0 || slices.Equal(o.suspects, other.suspects))
+}
+
+// asChange keeps the remaining suspects if no experiment reproduced the change.
 func (o *observation) asChange() *observedChange {
 	c := &observedChange{*o.change, []*proxySample{o.sample}}
+	c.Inputs = o.suspects
 	if len(o.causes) > 0 {
 		c.Inputs = o.causes
 		c.BytesByInput = o.bytes

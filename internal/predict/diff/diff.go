@@ -326,6 +326,7 @@ func (c *comparer) finish() {
 		}
 	}
 	c.markAssumedServices()
+	c.markDefiningInputs()
 	c.countChanges()
 	c.countOneSided()
 	c.order()
