@@ -2,6 +2,7 @@ package plugin_test
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -82,55 +83,121 @@ func TestDriftWithServiceAccountAliasRestartsNothing(t *testing.T) {
 	expectVerdict(t, plugin.ExitOK, "^No difference", "--on", stored, "--base", drifted, "--head", drifted)
 }
 
-func TestFilterRestartsOnlyPodsThatItDistinguishes(t *testing.T) {
-	const byVersion, byDNS = `proxyVersion: '^1\.3'`, `metadata: {DNS_CAPTURE: "true"}`
+// A filter removes the cluster of cart from the proxies that it selects. The pending restart breaks other requests by itself.
+func TestFilterIsCheckedBeforeAndAfterAPendingRestart(t *testing.T) {
+	const byDNS, byOtherDNS = `metadata: {DNS_CAPTURE: "true"}`, `metadata: {DNS_CAPTURE: "false"}`
+	const byOld, byNew = `proxyVersion: '^1\.30'`, `proxyVersion: '^1\.31'`
 	beforeMove := awaitingMove.with(func(m *upgradeMesh) { m.meshConfig = registryOnly }).cluster()
-	otherRoot := replaced(beforeLossOfDNS(), "{defaultConfig:", "{rootNamespace: config, defaultConfig:")
+	beforeGainOfDNS := withPodsOf(withDatabases, withDatabases.with(func(m *upgradeMesh) { m.proxyMetadata = "" }))
+	otherRoot := replaced(beforeGainOfDNS, "{defaultConfig:", "{rootNamespace: config, defaultConfig:")
+	const sidecars, until, after = "SIDECAR_OUTBOUND", "503 NC, until the pods restart", "503 NC, after the pods restart"
 	for name, c := range map[string]struct {
-		cluster                []string
-		namespace, spec, match string
-		want                   int
+		cluster                         []string
+		namespace, spec, context, match string
+		failure                         string
 	}{
-		"same version":      {beforeLossOfDNS(), "istio-system", "", byVersion, plugin.ExitOK},
-		"pending metadata":  {beforeLossOfDNS(), "istio-system", "", byDNS, plugin.ExitYes},
-		"other namespace":   {beforeLossOfDNS(), "batch", "", byDNS, plugin.ExitOK},
-		"other pods":        {beforeLossOfDNS(), "shop", "workloadSelector: {labels: {app: search}},", byDNS, plugin.ExitOK},
-		"custom root":       {otherRoot, "config", "", byDNS, plugin.ExitYes},
-		"outside the root":  {otherRoot, "istio-system", "", byDNS, plugin.ExitOK},
-		"both versions":     {beforeMove, "shop", "", byVersion, plugin.ExitOK},
-		"only next version": {beforeMove, "shop", "", `proxyVersion: '^1\.31'`, plugin.ExitYes},
+		"other metadata":    {beforeLossOfDNS(), "istio-system", "", sidecars, byOtherDNS, ""},
+		"running metadata":  {beforeLossOfDNS(), "istio-system", "", sidecars, byDNS, until},
+		"pending metadata":  {beforeGainOfDNS, "istio-system", "", sidecars, byDNS, after},
+		"other namespace":   {beforeGainOfDNS, "batch", "", sidecars, byDNS, ""},
+		"other pods":        {beforeGainOfDNS, "shop", "workloadSelector: {labels: {app: search}},", sidecars, byDNS, ""},
+		"custom root":       {otherRoot, "config", "", sidecars, byDNS, after},
+		"outside the root":  {otherRoot, "istio-system", "", sidecars, byDNS, ""},
+		"only this version": {beforeMove, "shop", "", sidecars, byOld, until},
+		"only next version": {beforeMove, "shop", "", sidecars, byNew, after},
+		"gateways":          {beforeMove, "shop", "", "GATEWAY", byNew, ""},
+		"waypoints":         {beforeMove, "shop", "", "WAYPOINT", byNew, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			filter := fmt.Sprintf(`{apiVersion: networking.istio.io/v1alpha3, kind: EnvoyFilter, metadata: {name: buffers, namespace: %s},
-  spec: {%s configPatches: [{applyTo: CLUSTER, match: {proxy: {%s}},
-    patch: {operation: MERGE, value: {per_connection_buffer_limit_bytes: 32768}}}]}}`, c.namespace, c.spec, c.match)
-			upgradeReport(t, c.want, "--base", writeMesh(t, c.cluster), "-f", writeMesh(t, []string{filter}))
-			if c.want == plugin.ExitYes && c.match == byDNS {
-				expectVerdict(t, c.want, suspectsDNSCapture, "--base", writeMesh(t, c.cluster), "-f", writeMesh(t, []string{filter}))
+			filter := fmt.Sprintf(`{apiVersion: networking.istio.io/v1alpha3, kind: EnvoyFilter, metadata: {name: remove, namespace: %s},
+  spec: {%s configPatches: [{applyTo: CLUSTER, patch: {operation: REMOVE},
+    match: {context: %s, proxy: {%s}, cluster: {service: cart.shop.svc.cluster.local}}}]}}`, c.namespace, c.spec, c.context, c.match)
+			want, pattern := plugin.ExitYes, `^BREAKING: requests to cart\.shop [^.]*will fail.*`+c.failure
+			if c.failure == "" {
+				want, pattern = plugin.ExitOK, ""
+			}
+			expectVerdict(t, want, pattern, "--base", writeMesh(t, c.cluster), "-f", writeMesh(t, []string{filter}))
+		})
+	}
+}
+
+// The reference is the same edit in a cluster whose pods have already restarted.
+func TestPendingRestartIsNotPartOfTheChange(t *testing.T) {
+	withoutDNS, harmfulMove := withDatabases.with(func(m *upgradeMesh) { m.proxyMetadata = "" }), awaitingMove.harmful()
+	moved := harmfulMove.with(func(m *upgradeMesh) { m.running = "new" })
+	const timeout = `{apiVersion: networking.istio.io/v1, kind: VirtualService,
+  metadata: {name: cart, namespace: shop, labels: {istio.io/rev: new}},
+  spec: {hosts: [cart], http: [{timeout: 5s, route: [{destination: {host: cart}}]}]}}`
+	const filter = `{apiVersion: networking.istio.io/v1alpha3, kind: EnvoyFilter, metadata: {name: buffers, namespace: shop},
+  spec: {configPatches: [{applyTo: CLUSTER, match: {proxy: {proxyVersion: '^1\.31'}},
+    patch: {operation: MERGE, value: {per_connection_buffer_limit_bytes: 32768}}}]}}`
+	file := func(docs ...string) []string { return []string{"-f", writeMesh(t, docs)} }
+	http10 := withoutDNS.with(func(m *upgradeMesh) { m.proxyMetadata = `"ISTIO_META_HTTP10": "1"` })
+	for name, c := range map[string]struct{ pending, restarted, change []string }{
+		"labeled route": {harmfulMove.cluster(), moved.cluster(), file(timeout)},
+		"filter":        {harmfulMove.cluster(), moved.cluster(), file(filter)},
+		"istiod flag":   {harmfulMove.cluster(), moved.cluster(), []string{"--set-env", "PILOT_FILTER_GATEWAY_CLUSTER_CONFIG=true"}},
+		"defaultConfig": {beforeLossOfDNS(), withoutDNS.cluster(), file(matching(http10.manifests(), "kind: ConfigMap")...)},
+		"ProxyConfig":   {beforeLossOfDNS(), withoutDNS.cluster(), file(shopProxyConfig(http10.proxyMetadata))},
+	} {
+		t.Run(name, func(t *testing.T) {
+			got := upgradeReport(t, plugin.ExitOK, append([]string{"--base", writeMesh(t, c.pending)}, c.change...)...)
+			want := upgradeReport(t, plugin.ExitOK, append([]string{"--base", writeMesh(t, c.restarted)}, c.change...)...)
+			if !slices.Equal(predictedChanges(got), predictedChanges(want)) || got.Summary.Istiod != want.Summary.Istiod {
+				t.Errorf("got %q and %v, want %q and %v", predictedChanges(got), got.Summary.Istiod, predictedChanges(want), want.Summary.Istiod)
+			}
+			if len(got.RevisionMoves) > 0 {
+				t.Errorf("the pending move is reported: %v", got.RevisionMoves)
 			}
 		})
 	}
 }
 
-func TestFilterForOtherProxiesRestartsNoSidecar(t *testing.T) {
-	cluster := writeMesh(t, awaitingMove.with(func(m *upgradeMesh) { m.meshConfig = registryOnly }).cluster())
-	for context, want := range map[string]int{"GATEWAY": plugin.ExitOK, "WAYPOINT": plugin.ExitOK, "SIDECAR_OUTBOUND": plugin.ExitYes} {
-		filter := `{apiVersion: networking.istio.io/v1alpha3, kind: EnvoyFilter, metadata: {name: buffers, namespace: shop},
-  spec: {configPatches: [{applyTo: CLUSTER, match: {context: ` + context + `, proxy: {proxyVersion: '^1\.31'}},
-    patch: {operation: MERGE, value: {per_connection_buffer_limit_bytes: 32768}}}]}}`
-		upgradeReport(t, want, "--base", cluster, "-f", writeMesh(t, []string{filter}))
+func TestChangeIsCheckedAfterAPendingRestart(t *testing.T) {
+	entry := func(name, protocol string) []string {
+		return []string{fmt.Sprintf(`{apiVersion: networking.istio.io/v1, kind: ServiceEntry, metadata: {name: %[1]s, namespace: shop},
+  spec: {hosts: [%[1]s.db.example], resolution: DNS, ports: [{name: db, number: 5432, protocol: %s}]}}`, name, protocol)}
 	}
+	oneDatabase := withDatabases.with(func(m *upgradeMesh) { m.resources = databaseEntry("orders", 1) })
+	losingDNS := withPodsOf(oneDatabase.with(func(m *upgradeMesh) { m.proxyMetadata = "" }), oneDatabase)
+	expectVerdict(t, noVerdict, `users.db.example work only until the pods restart.*\(ISTIO_META_DNS_CAPTURE\)`,
+		"--base", writeMesh(t, losingDNS), "-f", writeMesh(t, entry("users", "TCP")))
+	upgradeReport(t, plugin.ExitOK, "--base", writeMesh(t, losingDNS), "-f", writeMesh(t, entry("users", "TLS")))
+	upgradeReport(t, plugin.ExitOK, "--base", writeMesh(t, oneDatabase.cluster()), "-f", writeMesh(t, entry("users", "TCP")))
+
+	// Only the next revision allows just the clients that a policy names.
+	allowance := func(namespace string) string {
+		return `{apiVersion: security.istio.io/v1, kind: AuthorizationPolicy, metadata: {name: allow, namespace: shop},
+  spec: {rules: [{from: [{source: {namespaces: [` + namespace + `]}}]}]}}`
+	}
+	denyByDefault := strings.Replace(denialOfNew(""), "action: DENY, rules: [{}], ", "", 1)
+	cluster := writeMesh(t, append(awaitingMove.cluster(), denyByDefault, allowance("shop")))
+	expectVerdict(t, plugin.ExitYes, "403, after the pods restart", "--base", cluster, "--delete", "authorizationpolicy/shop/allow")
+	upgradeReport(t, plugin.ExitOK, "--base", cluster, "-f", writeMesh(t, []string{allowance("shop, batch")}))
+	upgradeReport(t, plugin.ExitOK, "--base", writeMesh(t, append(awaitingMove.cluster(), denyByDefault)),
+		"-f", writeMesh(t, []string{allowance("shop")}))
 }
 
-func TestEditOfProxySettingsNamesPendingSetting(t *testing.T) {
-	cluster := beforeLossOfDNS()
-	for _, edit := range [][]string{
-		replaced(matching(slices.Clone(cluster), "kind: ConfigMap"), "defaultConfig: {", "defaultConfig: {concurrency: 3,"),
-		{strings.Replace(shopProxyConfig(""), "environmentVariables: {}", "concurrency: 3", 1)},
+func TestRestartedAtStartsAPendingRestart(t *testing.T) {
+	at := func(docs []string, time string) []string {
+		return replaced(docs, "annotations: {}}, spec:", "annotations: {kubectl.kubernetes.io/restartedAt: "+time+"}}, spec:")
+	}
+	cluster := at(beforeLossOfDNS(), "monday")
+	web := func(time string) string { return editedWeb(t, at(beforeLossOfDNS(), time)) }
+	saved := filepath.Join(t.TempDir(), "mesh.snap")
+	if status, _, errs := run(t, "snapshot", "-f", writeMesh(t, cluster), "-o", saved); status != plugin.ExitOK {
+		t.Fatal(errs)
+	}
+	expectVerdict(t, plugin.ExitYes, namesDNSCapture, "--base", saved, "-f", web("tuesday"))
+	expectVerdict(t, plugin.ExitYes, namesDNSCapture, "--on", saved, "--base", web("monday"), "--head", web("tuesday"))
+	for _, args := range [][]string{
+		{"--base", saved, "-f", web("monday")},
+		{"--base", saved, "-f", editedWeb(t, beforeLossOfDNS())},
+		{"--on", saved, "--base", web("sunday"), "--head", web("sunday")},
+		{"--on", saved, "--base", web("sunday"), "--head", web("monday")},
+		{"--base", writeMesh(t, withDatabases.cluster()), "-f", web("tuesday")},
 	} {
-		expectVerdict(t, plugin.ExitYes, suspectsDNSCapture, "--base", writeMesh(t, cluster), "-f", writeMesh(t, edit))
-		const namesEdit = `assumed: (ConfigMap|ProxyConfig) \S+ \S+ the new pods get settings`
-		expectVerdict(t, plugin.ExitYes, namesEdit, "--base", writeMesh(t, cluster), "-f", writeMesh(t, edit), "--all")
+		expectVerdict(t, plugin.ExitOK, "^No difference", args...)
 	}
 }
 
@@ -225,12 +292,13 @@ func TestZtunnelNeedsAmbientRevision(t *testing.T) {
 }
 
 func TestNextStepStartsWithTheEditBesideAHarmlessSetting(t *testing.T) {
-	edit := writeMesh(t, []string{shopProxyConfig(`ISTIO_META_DNS_CAPTURE: "false"`)})
+	edit := editedWeb(t, withDatabases.cluster(),
+		"annotations: {}", `annotations: {proxy.istio.io/config: 'proxyMetadata: {ISTIO_META_DNS_CAPTURE: "false"}'}`)
 	for setting, cluster := range map[string][]string{
 		"proxy version": replaced(withDatabases.cluster(), "proxyv2:1.31.0", "proxyv2:1.30.3"),
 		"concurrency":   replaced(withDatabases.cluster(), "defaultConfig: {", "defaultConfig: {concurrency: 3,"),
 	} {
-		expectVerdict(t, plugin.ExitYes, `Next: Correct or remove ProxyConfig shop/.*earlier\s+change\s+to\s+`+setting,
+		expectVerdict(t, plugin.ExitYes, `Next: Correct .*Deployment shop/web.*earlier\s+change\s+to\s+`+setting,
 			"--base", writeMesh(t, cluster), "-f", edit)
 	}
 }

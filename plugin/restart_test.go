@@ -126,7 +126,7 @@ func TestRestartVerdicts(t *testing.T) {
 		pattern         string
 	}{
 		{"harmful edit of the next revision", awaitingMove.cluster(), configOfNew(awaitingMove.with(strict)), plugin.ExitYes, "REGISTRY_ONLY"},
-		{"repair of the next revision", awaitingMove.with(strict).cluster(), configOfNew(awaitingMove), plugin.ExitOK, "2 proxies move"},
+		{"repair of the next revision", awaitingMove.with(strict).cluster(), configOfNew(awaitingMove), plugin.ExitOK, "^No new failures"},
 		{"policy for the next revision", awaitingMove.cluster(), []string{denialOfNew("")}, plugin.ExitYes, "after the pods restart"},
 		{"filter for the next version", awaitingMove.cluster(), filterFor(`^1\.31`), plugin.ExitYes, "503 NC.*after the pods restart"},
 		{"unrelated edit before a harmful move", awaitingMove.with(strict).cluster(), unrelated, plugin.ExitOK, "^No new failures"},

@@ -9,6 +9,6 @@
 // predictions, and replaces only the clusters and endpoints of those hosts. If an unready pod can change the verdict, package
 // verdict builds a second report in which all pods are ready.
 //
-// addOtherPhase traces the state before pods restart, unless it equals the base or the head. MeasureCauses runs after all checks, so
-// no verdict depends on its measurement.
+// addOtherPhase traces the state before pods restart, unless it equals the base or the head. addPendingRestarts compares both
+// meshes after the restarts that they already await. MeasureCauses runs after all checks, so no verdict depends on its measurement.
 package change

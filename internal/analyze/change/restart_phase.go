@@ -55,7 +55,10 @@ func (v versionChanges) changesOnlyReleases() bool {
 // addOtherPhase compares the base with the mesh in which the change is applied, but no pod has restarted.
 // If the proxies receive and accept the same configuration in both phases, it compares only the destinations for which
 // the release of Envoy mattered.
-func (a *Analysis) addOtherPhase(ctx context.Context, head Side, r *restarts) error {
+func (a *Analysis) addOtherPhase(ctx context.Context, base, head Side, r *restarts) error {
+	if base.Running != nil {
+		return a.addRunningPhase(ctx, base, head)
+	}
 	if len(r.waiting) == 0 {
 		return nil
 	}
@@ -75,19 +78,23 @@ func (a *Analysis) addOtherPhase(ctx context.Context, head Side, r *restarts) er
 			return nil
 		}
 	}
-	network := a.newNetwork(r.meshBeforeRestart(a.networks[reach.Base].Mesh.Snapshot, head.Mesh.Snapshot), head.Audit)
+	network := a.newNetwork(mesh.New(r.meshBeforeRestart(base.Mesh.Snapshot, head.Mesh.Snapshot)), head.Audit)
 	network.ShareCaches(a.networks[reach.Head])
 	a.dependsOnReadiness = true // tryWithEndpoints does not repeat this phase
 	a.networkBeforeRestart = network
 	findings, gaps, err := a.compare(ctx, network, withCauses, "tracing requests until the pods restart", options)
+	a.addPhaseGaps(gaps)
+	a.mergePhases(findings, options.Only)
+	return err
+}
+
+func (a *Analysis) addPhaseGaps(gaps []result.Gap) {
 	d := a.diff()
 	for _, g := range gaps {
 		if !slices.ContainsFunc(d.Gaps, func(k result.Gap) bool { return k.Object == g.Object && k.Text == g.Text }) {
 			d.Gaps = append(d.Gaps, g)
 		}
 	}
-	a.mergePhases(findings, options.Only)
-	return err
 }
 
 // mergePhases adds the findings from before the restart, and marks those that only one phase has.

@@ -163,7 +163,7 @@ func (r *restarts) summary(selected selection) (list []result.Restart) {
 }
 
 // meshBeforeRestart returns the head with the running proxies of the waiting pods.
-func (r *restarts) meshBeforeRestart(base, head *snapshot.Snapshot) *mesh.Mesh {
+func (r *restarts) meshBeforeRestart(base, head *snapshot.Snapshot) *snapshot.Snapshot {
 	waiting := map[*snapshot.Pod]*waitingPod{}
 	for i := range r.waiting {
 		waiting[r.waiting[i].restarted] = &r.waiting[i]
@@ -180,7 +180,7 @@ func (r *restarts) meshBeforeRestart(base, head *snapshot.Snapshot) *mesh.Mesh {
 		}
 		snap = snap.WithCluster(name, &pending)
 	}
-	return mesh.New(snap)
+	return snap
 }
 
 // restore gives a copy of the restarted pod all that injection gave the running one.

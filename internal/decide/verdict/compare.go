@@ -186,6 +186,7 @@ func (o Options) predict(base, head *input.Mesh) (before, after side, err error)
 		}
 		computed.Audit.Diagnostics, computed.Audit.Templates = m.Diagnostics, m.Templates
 		sides[i] = side{change.SideOf(computed, m.Label), computed}
+		sides[i].Running = m.Running
 	}
 	return sides[0], sides[1], nil
 }

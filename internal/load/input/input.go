@@ -66,12 +66,14 @@ type Mesh struct {
 	Report      *result.Audit      // a ScopeReport with resources and details; nil: Snapshot
 	Diagnostics []result.Diagnostic
 	Templates   []result.Diagnostic // passed over in directories
-	savedIn     string              // the label of the snapshot file that has the mesh, or part of it
-	tree        fs.FS               // the files' revision or work tree; nil: the disk, or no files
-	inject      complete.Injection  // assumed for the manifests of a single mesh
-	images      map[string][]string
-	origin      *origin            // nil for a cluster, a snapshot or a report
-	asRead      *snapshot.Snapshot // Snapshot before sidecars were assumed; nil if none were requested
+	// Running is the base of a comparison before any simulated restart. It is nil if Snapshot has none.
+	Running *snapshot.Snapshot
+	savedIn string             // the label of the snapshot file that has the mesh, or part of it
+	tree    fs.FS              // the files' revision or work tree; nil: the disk, or no files
+	inject  complete.Injection // assumed for the manifests of a single mesh
+	images  map[string][]string
+	origin  *origin            // nil for a cluster, a snapshot or a report
+	asRead  *snapshot.Snapshot // Snapshot before sidecars were assumed; nil if none were requested
 }
 
 // Misuse is an error of what was asked for, not of what was read.

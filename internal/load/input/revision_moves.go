@@ -29,9 +29,14 @@ func (c *comparison) checkRevisions(base, head *Mesh) {
 	}
 }
 
-// restartPods makes the head show each pod after its restart, if the change alters the proxy that it then gets.
+// restartPods makes both sides show each pod after its restart, if the change alters the proxy that it then gets.
 func restartPods(base, head *Mesh) {
-	if base.Snapshot != nil {
-		head.Snapshot = overlay.Moved(base.Snapshot, head.Snapshot)
+	running := base.Snapshot
+	if running == nil {
+		return
+	}
+	base.Snapshot, head.Snapshot = overlay.MovedPair(running, head.Snapshot)
+	if base.Snapshot != running {
+		base.Running = running
 	}
 }

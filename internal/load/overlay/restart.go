@@ -10,33 +10,42 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/model/revisions"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // Moved returns the head after a restart of each pod for which the change alters the proxy of its replacement: its presence,
 // revision, version or settings. The pods keep their names and addresses.
 // A pod that already awaits a restart in the base restarts only if the change alters the result of that restart.
 func Moved(base, head *snapshot.Snapshot) *snapshot.Snapshot {
-	out := head
-	for name, cluster := range head.Clusters() {
-		pods, gaps := restartedPods(base, head, name)
-		if len(pods) > 0 {
-			restarted := *cluster
-			replacePods(&restarted, pods)
-			out = out.WithCluster(name, &restarted)
-		}
-		if len(gaps) > 0 {
-			out = new(*out)
-			out.Gaps = slices.Concat(out.Gaps, gaps)
-		}
+	_, restarted := MovedPair(base, head)
+	return restarted
+}
+
+// MovedPair is like Moved, and also restarts those pods in the base if they already await a restart there.
+// What is pending on both sides is then no difference between them. It returns the base itself if there are no such pods.
+func MovedPair(base, head *snapshot.Snapshot) (restartedBase, restartedHead *snapshot.Snapshot) {
+	restartedBase, restartedHead = base, head
+	for name := range head.Clusters() {
+		pending, pods := restartedPods(base, head, name)
+		restartedBase = withPods(restartedBase, name, pending)
+		restartedHead = withPods(restartedHead, name, pods)
 	}
-	return out
+	return restartedBase, restartedHead
+}
+
+// withPods returns a mesh in which some pods of one cluster are replaced.
+func withPods(m *snapshot.Snapshot, cluster string, pods []snapshot.Pod) *snapshot.Snapshot {
+	if len(pods) == 0 {
+		return m
+	}
+	replaced := *m.In(cluster)
+	replacePods(&replaced, pods)
+	return m.WithCluster(cluster, &replaced)
 }
 
 // Restarted is like Moved for one cluster, but restarts only the pods that gain or lose a sidecar.
 // It returns nil if there are no such pods.
 func Restarted(base, head *snapshot.Snapshot) *snapshot.Snapshot {
-	pods, _ := restartedPods(base, head, "")
+	_, pods := restartedPods(base, head, "")
 	pods = slices.DeleteFunc(pods, func(pod snapshot.Pod) bool {
 		return (pod.Proxy == nil) == (snapshot.Find(head.Pods, pod.Key()).Proxy == nil)
 	})
@@ -55,16 +64,14 @@ type restart struct {
 	repatched     sets.Set[snapshot.Key] // see repatchedPods
 }
 
-func restartedPods(base, head *snapshot.Snapshot, cluster string) (pods []snapshot.Pod, gaps []result.Gap) {
+// restartedPods returns the replacements in the base and in the head.
+func restartedPods(base, head *snapshot.Snapshot, cluster string) (pending, pods []snapshot.Pod) {
 	r := &restart{before: newInjector(base, cluster), after: newInjector(head, cluster)}
 	r.edits = revisions.EditsBetween(r.before.Index, r.after.Index)
 	if r.edits.IsEmpty() && revisions.SameTargets(base.In(cluster), head.In(cluster)) {
 		return nil, nil
 	}
 	r.repatched = r.repatchedPods()
-	editsProxies := r.edits.AffectsInjection() || len(r.repatched) > 0
-	pending := sets.New[string]()
-	compared := map[snapshot.Key]proxyUpdate{} // the last one of each owner, whose replicas usually have the same
 	for _, pod := range head.In(cluster).Pods {
 		old := snapshot.Find(base.In(cluster).Pods, pod.Key())
 		replacement := r.replacementOf(pod, old)
@@ -73,31 +80,27 @@ func restartedPods(base, head *snapshot.Snapshot, cluster string) (pods []snapsh
 		}
 		replacement.Moved = old != nil && (pod.Moved || maps.Equal(old.Labels, pod.Labels))
 		pods = append(pods, replacement)
-		owner := snapshot.Key{Kind: pod.Owner.Kind, Namespace: pod.Namespace, Name: cmp.Or(pod.Owner.Name, pod.Name)}
-		if editsProxies && old != nil && !compared[owner].equals(old, &replacement) {
-			compared[owner] = proxyUpdate{old, replacement.Proxy}
-			pending.Insert(r.before.pendingSettingsIn(&replacement, old)...)
+		if isRunningIn(old, &pod) && r.keepsPendingRestart(old, &replacement) {
+			pending = append(pending, r.before.restarted(*old))
 		}
 	}
-	if len(pending) > 0 {
-		for _, edited := range r.edits.Causes() {
-			gaps = append(gaps, effect.PendingSettings(edited, sets.List(pending)))
-		}
-	}
-	return pods, gaps
+	return pending, pods
 }
 
-// proxyUpdate is a running pod, and the proxy of its replacement.
-type proxyUpdate struct {
-	running *snapshot.Pod
-	next    *snapshot.ProxyContainer
-}
-
-func (u proxyUpdate) equals(running, replacement *snapshot.Pod) bool {
-	if u.running == nil || u.running.Assumed != running.Assumed {
+// keepsPendingRestart reports whether a pod awaits a restart in the base, whose result the change builds on.
+// That is false if the change itself decides the pod's revision, the presence of its proxy, or the version that it awaits.
+func (r *restart) keepsPendingRestart(old, replacement *snapshot.Pod) bool {
+	if old.Proxy == nil || replacement.Proxy == nil {
 		return false
 	}
-	return sameProxy(u.running.Proxy, running.Proxy) && sameProxy(u.next, replacement.Proxy)
+	if r.before.awaitsMove(old) {
+		return r.before.Target(old) == r.after.Serving(replacement)
+	}
+	settings := r.before.pendingSettings(old)
+	if slices.Equal(settings, []string{versionSetting}) {
+		return r.before.imageFor(*old, r.before.Serving(old)) == replacement.Proxy.Image
+	}
+	return len(settings) > 0 && !slices.Contains(settings, injectionSetting)
 }
 
 // replacementOf returns the pod itself unless the change alters its replacement. old is the same pod in the base, or nil.

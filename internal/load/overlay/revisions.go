@@ -25,6 +25,8 @@ type Revisions struct {
 
 	headTemplates map[snapshot.Key]int64 // their digests before Apply merges the cluster's fields into them
 
+	restarted map[snapshot.Key]bool // the workloads whose restartedAt annotation differs
+
 	// The replica counts that the base specifies in its workloads and in its autoscalers.
 	replicas, minReplicas map[snapshot.Key]int
 }
@@ -39,6 +41,7 @@ func CompareRevisions(base, head *load.Result, overrides snapshot.Overrides) *Re
 	r.removedCustom = missingFrom(head.CustomResources, base.CustomResources)
 	r.baseSecretSources = base.SecretSources
 	r.headTemplates = Written(head)
+	r.restarted = restartedWorkloads(base, head)
 	r.replicas = writtenReplicas(base)
 	r.minReplicas = autoscaled(base.Objects)
 	r.markRepeatedJobs(Written(base))
@@ -52,6 +55,21 @@ func CompareRevisions(base, head *load.Result, overrides snapshot.Overrides) *Re
 		}
 	}
 	return r
+}
+
+func restartedWorkloads(base, head *load.Result) map[snapshot.Key]bool {
+	earlier, restarted := map[snapshot.Key]string{}, map[snapshot.Key]bool{}
+	for _, o := range base.Objects {
+		if template, _ := templateOf(o); template != nil {
+			earlier[keyOf(o)] = template.Annotations[snapshot.RestartedAtAnnotation]
+		}
+	}
+	for _, o := range head.Objects {
+		if template, _ := templateOf(o); template != nil {
+			restarted[keyOf(o)] = earlier[keyOf(o)] != template.Annotations[snapshot.RestartedAtAnnotation]
+		}
+	}
+	return restarted
 }
 
 func writtenReplicas(files *load.Result) map[snapshot.Key]int {

@@ -54,7 +54,8 @@ func (l *laying) applyWorkload(k snapshot.Key, template *corev1.PodTemplateSpec,
 	}
 	// Only an edit between two revisions triggers a pending restart. A difference from the mesh that both have does not.
 	isWritten := l.revisions.fields[k] != nil
-	l.onlyDrifted[k] = isWritten && (l.written == nil || l.written[k] == l.revisions.headTemplates[k])
+	keepsTemplate := l.written[k] == l.revisions.headTemplates[k] && !l.revisions.restarted[k]
+	l.onlyDrifted[k] = isWritten && (l.written == nil || keepsTemplate)
 	have := l.activePods(k)
 	want := cmp.Or(len(have), before.Replicas)
 	if k.Kind == "DaemonSet" && len(l.base.Nodes) > 0 && (before.Written != snapshot.WrittenIn(template) || len(have) == 0) {
@@ -99,11 +100,21 @@ func (l *laying) restarts(before *snapshot.Workload, template *corev1.PodTemplat
 	if !sameTemplate(before.Template, l.templates[k]) {
 		return true
 	}
-	differsFromMesh := before.Written != 0 && before.Written != digest
+	requestsRestart := !l.onlyDrifted[k] && l.requestsRestart(before, template)
+	differsFromMesh := before.Written != 0 && before.Written != digest || requestsRestart
 	if differsFromMesh && !l.onlyDrifted[k] && slices.ContainsFunc(pods, l.injector().isOutdated) {
 		return true
 	}
-	return cmp.Or(l.written[k], before.Written) != digest && (l.injectsAnew(k.Namespace) || l.evicts(before, pods, &template.Spec))
+	isEdited := cmp.Or(l.written[k], before.Written) != digest || requestsRestart
+	return isEdited && (l.injectsAnew(k.Namespace) || l.evicts(before, pods, &template.Spec))
+}
+
+// requestsRestart reports whether a manifest changes the restartedAt annotation. A manifest that never had it keeps the cluster's value.
+func (l *laying) requestsRestart(before *snapshot.Workload, template *corev1.PodTemplateSpec) bool {
+	if before.Restarted != 0 && template.Annotations[snapshot.RestartedAtAnnotation] != "" {
+		return before.Restarted != snapshot.RestartedIn(template)
+	}
+	return l.revisions.restarted[before.Key()]
 }
 
 // keepsPodCount reports whether an unchanged workload keeps pods that do not match its replica count, as a finished Job or a rollout

@@ -356,6 +356,9 @@ func workload(c *coder, w *snapshot.Workload) {
 		c.row(&w.SelectedIstioLabels)
 	}
 	if c.format >= 19 {
+		c.row(&w.Restarted)
+	}
+	if c.format >= 19 {
 		c.row(&w.Schedule.Cron, &w.Schedule.TimeZone, &w.Schedule.Suspended)
 	}
 }

@@ -331,6 +331,8 @@ type Workload struct {
 	// Written is a digest of the whole template, which tells whether pods are made anew; 0: it
 	// is not known, in a snapshot of format 7 or less.
 	Written int64 `json:"-"`
+	// Restarted is a digest of the template's restartedAt annotation, or of its absence. It is 0 in a snapshot of format 18 or less.
+	Restarted int64 `json:"-"`
 	// Untraced has the fields of the template that can affect traffic, but that the model does not read, as JSON by path.
 	// It is nil in a snapshot of format 9 or less.
 	Untraced map[string]string `json:"-"`

@@ -25,12 +25,22 @@ var apiDefaults = strings.NewReplacer(
 	`"service":null`, `"service":""`, // of a gRPC probe; the stored snapshots of clusters have the digest of the second form
 )
 
+// RestartedAtAnnotation is set on a pod template by kubectl rollout restart.
+const RestartedAtAnnotation = "kubectl.kubernetes.io/restartedAt"
+
+// RestartedIn returns the Restarted of a Workload with a template.
+func RestartedIn(t *corev1.PodTemplateSpec) int64 {
+	sum := fnv.New64a()
+	_, _ = sum.Write([]byte(t.Annotations[RestartedAtAnnotation])) // a hash returns no error
+	return int64(sum.Sum64())
+}
+
 // WrittenIn is the Written of a Workload that is made from t: what restarts its pods, but for
 // the annotation of kubectl rollout restart, which files do not have.
 func WrittenIn(t *corev1.PodTemplateSpec) int64 {
 	own := *t
 	own.Annotations = maps.Clone(t.Annotations)
-	delete(own.Annotations, "kubectl.kubernetes.io/restartedAt")
+	delete(own.Annotations, RestartedAtAnnotation)
 	own.Spec.ServiceAccountName = cmp.Or(t.Spec.ServiceAccountName, t.Spec.DeprecatedServiceAccount)
 	own.Spec.DeprecatedServiceAccount = ""
 	own.Spec.Volumes = withVolumeDefaults(t.Spec.Volumes)

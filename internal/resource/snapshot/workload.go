@@ -27,6 +27,7 @@ func (b *Builder) addWorkload(kind string, m *metav1.ObjectMeta, replicas int, t
 	if w.Owner == (OwnerRef{}) || kind == "CronJob" {
 		pod := b.podOf(&template.ObjectMeta, &template.Spec, result.Source{})
 		w.Template, w.Written, w.Untraced = &pod, WrittenIn(template), effect.Untraced(&template.Spec)
+		w.Restarted = RestartedIn(template)
 		if s := &template.Spec; kind == "DaemonSet" || len(s.NodeSelector) > 0 || s.Affinity != nil && s.Affinity.NodeAffinity != nil {
 			w.Placement = new(placement(s))
 		}

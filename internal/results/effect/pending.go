@@ -10,7 +10,7 @@ import (
 const PendingSettingsCode result.GapCode = "pending-settings"
 
 // PendingSettings records that new pods get the settings of an earlier change. It blocks no check.
-// edited is their workload, or the resource whose edit restarts them. It is zero if no resource does.
+// edited is their workload.
 func PendingSettings(edited result.Ref, settings []string) result.Gap {
 	return result.Gap{
 		Kind: result.Assumed, Code: PendingSettingsCode, Object: edited, Facts: settings,
