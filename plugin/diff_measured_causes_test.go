@@ -204,7 +204,8 @@ func TestClearedEditIsNoCause(t *testing.T) {
 			"http: ["+routes+"]")
 	}
 	const toWeb = "route: [{destination: {host: web}}]"
-	const toSearch = "{match: [{uri: {prefix: /search}}], route: [{destination: {host: search.catalog.svc.cluster.local, port: {number: 80}}}]}"
+	const toSearch = "{match: [{uri: {prefix: /search}}], " +
+		"route: [{destination: {host: search.catalog.svc.cluster.local, port: {number: 80}}}]}"
 	mesh := []string{
 		meshtest.Namespaces("edge", "shop", "blog"), meshtest.GatewayWorkload("edge/ingress"),
 		meshtest.Object("Gateway", "edge/public", "selector: {app: ingress}",

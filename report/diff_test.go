@@ -26,7 +26,7 @@ func sampleDiff() *result.Diff {
 		return result.Ref{Kind: kind, Namespace: "shop", Name: object, Source: result.Source{File: "head,a:b%.yaml", Line: line}}
 	}
 	const cluster = "outbound|80|v1|cart.shop.svc.cluster.local"
-	return &result.Diff{
+	d := &result.Diff{
 		APIVersion: result.APIVersion, Kind: result.KindDiffReport,
 		Base: result.DiffSide{Label: "main/", Mesh: sample().Mesh}, Head: result.DiffSide{Label: "branch/", Mesh: sample().Mesh},
 		Summary: result.DiffSummary{
@@ -104,6 +104,10 @@ func sampleDiff() *result.Diff {
 			{Kind: result.Assumed, Text: "3 Pods from the templates of 2 workloads"},
 		},
 	}
+	for i := range d.Changes {
+		d.Changes[i].Measured = len(d.Changes[i].Inputs) > 0
+	}
+	return d
 }
 
 func TestDiffGolden(t *testing.T) {

@@ -122,6 +122,7 @@ changes:
   - i1
   kind: lost
   leastBytes: -900
+  measured: true
   mostBytes: -900
   resource: outbound|80|v1|cart.shop.svc.cluster.local
   service: cart.shop.svc.cluster.local
@@ -133,6 +134,7 @@ changes:
   - i1
   kind: lost
   leastBytes: -90
+  measured: true
   mostBytes: -90
   resource: outbound|80|v1|cart.shop.svc.cluster.local
   service: cart.shop.svc.cluster.local
@@ -149,6 +151,7 @@ changes:
   - i2
   kind: lost
   leastBytes: -50
+  measured: true
   mostBytes: -50
   part: "evil\e[31m\n<script>|‮\t:80"
   resource: "80"
@@ -168,6 +171,7 @@ changes:
   - i1
   kind: changed
   leastBytes: 0
+  measured: true
   mostBytes: 0
   part: "evil\e[31m\n<script>|‮\t:80"
   resource: "81"
@@ -179,6 +183,7 @@ changes:
   - i2
   kind: lost
   leastBytes: 0
+  measured: true
   mostBytes: 0
   resource: outbound|81||unused
   type: cds
@@ -189,6 +194,7 @@ changes:
   - i2
   kind: lost
   leastBytes: 0
+  measured: true
   mostBytes: 0
   resource: outbound|82||served
   type: cds
@@ -201,6 +207,7 @@ changes:
   - i2
   kind: gained
   leastBytes: 10
+  measured: true
   mostBytes: 20
   part: "sni:evil\e[31m\n<script>|‮\t"
   resource: 0.0.0.0_443
@@ -214,6 +221,7 @@ changes:
   - i3
   kind: moved
   leastBytes: 0
+  measured: true
   mostBytes: 0
   resource: 0.0.0.0_9000
   to: 240.0.0.10_9000
@@ -232,6 +240,7 @@ changes:
   - i1
   kind: changed
   leastBytes: 0
+  measured: true
   mostBytes: 0
   resource: outbound|80||x
   type: cds
@@ -246,6 +255,7 @@ changes:
   - i1
   kind: resized
   leastBytes: 90
+  measured: true
   mostBytes: 90
   resource: outbound|80||x
   type: eds
