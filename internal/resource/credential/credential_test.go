@@ -51,12 +51,15 @@ func TestCredentialsAreMasked(t *testing.T) {
 		`private_key: {inline_string: "-----BEGIN PRIVATE KEY-----\nHIDEme\nHIDEtoo\n-----END PRIVATE KEY-----\n"}`,
 		`header: {name: x-token, string_match: {safe_regex: {regex: HIDE-me.*}}}`,
 		`inline_code: "function f(h) return h:get('x-key') == 'HIDE-me-1' or 'HIDE9f8e7d6c5b4a3210' end"`,
+		`set: {x-debug-pass: hideme, x-key: hide-my-secret, x-team: 11111111112222222222abcdefabcdef}`,
+		`pluginConfig: {hmac_key: hideme, headers: ["Authorization: Token HIDEme"]}`,
+		`expression: "request.headers['x-token'].startsWith('HIDE-me-1') || request.headers['x-api-key'] in ['HIDEme', 'HIDEtoo']"`,
 		`expression: "request.headers['x-api-key'] != 'HIDEme'"`,
 	} {
 		var m credential.Masker
 		text := toJSON(t, spec)
 		masked := m.JSON(text)
-		if masked == nil || strings.Contains(string(masked), "HIDE") {
+		if masked == nil || regexp.MustCompile(`(?i)hide|1111`).Match(masked) {
 			t.Errorf("%s became %s", text, masked)
 		}
 		if again := new(credential.Masker).JSON(masked); again != nil {
@@ -74,6 +77,8 @@ func TestOtherValuesStay(t *testing.T) {
 		`set: {authorization: "Bearer %REQ(x-token)%", x-token: "${TOKEN_OF_CART}", www-authenticate: 'Basic realm="shop"'}`,
 		`headers: {cookie: {regex: "^(.*?;)?(user=jason|canary=always)(;.*)?$"}, authorization: {prefix: "Bearer "}}`,
 		`when: [{key: "request.auth.claims[token_use]", values: [access]}, {key: source.principal, values: [a/ns/b/sa/4f9a1c7e2b8d4f9a]}]`,
+		`set: {x-auth-fingerprint: "%DOWNSTREAM_PEER_FINGERPRINT_256%", x-signature: "%TLS_JA3_FINGERPRINT%"}`,
+		`expression: "request.headers['x-token'] in ['a'] || cluster_name == 'PassthroughCluster'"`,
 		`selector: {matchLabels: {token: service1}}`,
 		`jwtRules: [{jwksUri: "http://keys.auth:8080/a@b", fromHeaders: [{name: x-token, prefix: "Internal "}], fromCookies: [session_v2]}]`,
 		`jwks: '{"keys":[{"kty":"RSA","kid":"4f9a1c7e2b8d4f9a1c7e","n":"4f9a1c7e2b8d4f9a1c7e","e":"AQAB"}]}'`,
@@ -206,5 +211,27 @@ extensionProviders:
 	masked := new(credential.Masker).Variable("", config)
 	if strings.Contains(masked, "HIDE") || len(masked) != len(config) || strings.Count(masked, "~") != 2 {
 		t.Error(masked)
+	}
+}
+
+func TestGeneratedKeysAreRecognized(t *testing.T) {
+	const digits, small, capitals = "0123456789", "abcdefghijklmnopqrstuvwxyz", "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+	const trials, length, maxMissed = 1000, 32, 30
+	random := rand.New(rand.NewPCG(5, 6))
+	for _, alphabet := range []string{digits + "abcdef", small + capitals, digits + small + capitals, digits + small + capitals + "-_"} {
+		missed := 0
+		for range trials {
+			key := make([]byte, length)
+			for i := range key {
+				key[i] = alphabet[random.IntN(len(alphabet))]
+			}
+			if new(credential.Masker).JSON(fmt.Appendf(nil, `{"set": {"x-partner": "%s"}}`, key)) == nil {
+				missed++
+			}
+		}
+		t.Log(alphabet, missed)
+		if missed > maxMissed {
+			t.Errorf("%d of %d keys of the characters %s are not masked", missed, trials, alphabet)
+		}
 	}
 }

@@ -21,7 +21,10 @@ const (
 var (
 	// credentialEndings match the end of a word, or of two adjacent words.
 	credentialEndings = strings.Fields(`password passwd passphrase secret token credential authorization jwtassertion apikey accesskey
-		privatekey subscriptionkey licensekey signingkey encryptionkey sharedkey authkey appkey sessionid sessid`)
+		privatekey subscriptionkey licensekey signingkey encryptionkey sharedkey authkey appkey hmackey masterkey accountkey passcode accesscode
+		sessionid sessid`)
+	// passwordWords are credentials only at the end of a name, unlike in pass_through.
+	passwordWords = strings.Fields(`pass pwd pw psk`)
 	possibleWords = strings.Fields(`auth authn authentication key session sid signature sig hmac jwt bearer bypass verify license salt psk
 		access pass pwd`)
 	// publicWords end the name of a value that is not a credential, whatever the other words are.
@@ -31,8 +34,8 @@ var (
 	// publicPrefixes start the names of Envoy's own headers, of CORS headers, and of the fields that locate a JWT.
 	publicPrefixes = []string{":", "x-envoy-", "access-control-", "fromCookies", "from_cookies", "imagePullSecret"}
 
-	knownToken = regexp.MustCompile(`^([sr]k_(live|test)_|sk-|gh[opsu]_|github_pat_|glpat-|xox[a-z]-|AKIA|AIza|eyJ)[\w.-]{12,}$|` +
-		`^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$`)
+	knownToken = regexp.MustCompile(`^([sr]k_(live|test)_|sk-|gh[opsu]_|github_pat_|glpat-|xox[a-z]-|hv[sb]\.|whsec_|AKIA|AIza|eyJ)[\w.-]{12,}$|` +
+		`^[0-9a-f]{32,}$|^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$`)
 )
 
 // wordsOf splits a name in any style into lowercase words without a plural ending.
@@ -70,7 +73,7 @@ func levelOf(name string) level {
 	hasPublicPrefix := slices.ContainsFunc(publicPrefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 	last, joined := words[len(words)-1], strings.Join(words, "")
 	switch {
-	case strings.HasSuffix(joined, "sessionid"), strings.HasSuffix(joined, "secretid"):
+	case strings.HasSuffix(joined, "sessionid"), strings.HasSuffix(joined, "secretid"), slices.Contains(passwordWords, last):
 		return certain
 	case hasPublicPrefix, slices.Contains(publicWords, last):
 		return public
@@ -138,5 +141,25 @@ func isRandom(word string) bool {
 			return true
 		}
 	}
-	return knownToken.MatchString(word)
+	return hasRandomCase(word) || knownToken.MatchString(word)
+}
+
+// hasRandomCase recognizes keys with few digits. Half of their letters are capitals, but in a name, about a fifth are.
+func hasRandomCase(word string) bool {
+	const minChanges, minPercent = 4, 30
+	capitals, small, changes := 0, 0, 0
+	previous := ' '
+	for _, r := range word {
+		switch {
+		case unicode.IsLower(r):
+			small++
+		case unicode.IsUpper(r):
+			capitals++
+			if unicode.IsLower(previous) {
+				changes++
+			}
+		}
+		previous = r
+	}
+	return changes >= minChanges && 100*min(capitals, small) >= minPercent*(capitals+small)
 }

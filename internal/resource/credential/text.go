@@ -11,9 +11,9 @@ var (
 	quotedAssignments = []*regexp.Regexp{
 		regexp.MustCompile(`([A-Za-z_][\w.-]*)["'\])]*\s*(?:[=~!]=|[=:,])\s*"((?:[^"\\\n]|\\.){6,})`),
 		regexp.MustCompile(`([A-Za-z_][\w.-]*)["'\])]*\s*(?:[=~!]=|[=:,])\s*'((?:[^'\\\n]|\\.){6,})`),
+		regexp.MustCompile(`([\w.-]+)\\"\s*:\s*\\"([^"\\]{6,})`), // JSON in a string
 	}
-	bareAssignment = regexp.MustCompile(`([A-Za-z_][\w.-]*)(?:=|: +)((?:(?i:bearer|basic) )?[^\s"',;&{}\[\]=][^\s"',;&{}\[\]]*)`)
-	stringLiteral  = regexp.MustCompile(`["']([\w+/=.~-]{16,})["']`)
+	bareAssignment = regexp.MustCompile(`([A-Za-z_][\w.-]*)(=|: +)((?:(?i:bearer|basic|token|apikey) )?[^\s"',;&{}\[\]=][^\s"',;&{}\[\]]*)`)
 	// markedSecret matches what follows an authentication scheme, or the user in an htpasswd file.
 	markedSecret = regexp.MustCompile(`(?:\b(?:[Bb]earer|Basic) |:\{SHA\})([\w+/=.~-]+)`)
 	dsnPassword  = regexp.MustCompile(`^[\w.-]+:([^\s"']+)@tcp\(`)
@@ -32,32 +32,40 @@ func (m *Masker) text(text string, isOpaque bool) string {
 	if !strings.ContainsAny(text, ":= \n") {
 		return text
 	}
-	isJSON := strings.ContainsAny(text, "{[") && json.Valid([]byte(text))
-	isScript := !isJSON && (strings.Contains(text, "function") || strings.Contains(text, "local "))
-	text = m.urls(text, isOpaque || isScript)
-	if isJSON {
+	if !isJSON(text) && luaCode.MatchString(text) {
+		return m.script(text)
+	}
+	return m.document(m.urls(text, isOpaque), certain)
+}
+
+// prose is like text, for a script's string or comment. In a message such as "token: missing", a plain word is no credential.
+func (m *Masker) prose(text string) string { return m.document(m.urls(text, true), possible) }
+
+func isJSON(text string) bool { return strings.ContainsAny(text, "{[") && json.Valid([]byte(text)) }
+
+// document masks keys and named values. afterColon is the highest level of an unquoted value in the form `name: value`.
+func (m *Masker) document(text string, afterColon level) string {
+	if isJSON(text) {
 		return m.embeddedJSON(text)
 	}
 	text = replaceGroups(privateKey, text, func(groups []string) string { return m.value(groups[1], certain) })
 	text = replaceGroups(dsnPassword, text, func(groups []string) string { return m.mask(groups[1]) })
 	text = replaceGroups(markedSecret, text, func(groups []string) string { return m.word(groups[1], possible) })
-	assigned := func(groups []string) string {
-		if l := levelOf(groups[1]); l > unnamed {
-			return m.value(groups[2], l)
+	assigned := func(value string, l level) string {
+		if l > unnamed {
+			return m.value(value, l)
 		}
-		return groups[2]
+		return value
 	}
 	for _, pattern := range quotedAssignments {
-		text = replaceGroups(pattern, text, assigned)
+		text = replaceGroups(pattern, text, func(groups []string) string { return assigned(groups[2], levelOf(groups[1])) })
 	}
-	if !isScript { // in a script, an unquoted value is code
-		return replaceGroups(bareAssignment, m.query(text), assigned)
-	}
-	return replaceGroups(stringLiteral, m.query(text), func(groups []string) string {
-		if strings.HasPrefix(groups[1], "/") {
-			return m.segments(groups[1])
+	return replaceGroups(bareAssignment, m.query(text), func(groups []string) string {
+		l := levelOf(groups[1])
+		if groups[2] != "=" {
+			l = min(l, afterColon)
 		}
-		return m.word(groups[1], unnamed)
+		return assigned(groups[3], l)
 	})
 }
 

@@ -191,6 +191,8 @@ func (m *Masker) leaf(text string, at place) string {
 	case at.kind == wildcard:
 		text = m.wildcard(text, at.level)
 	case isSetting && quantity.MatchString(text): // Envoy accepts max_tokens as a string
+	case at.parent == "expression":
+		text = m.script(text)
 	case at.parent == "url" && !strings.Contains(text, "://") && strings.Contains(text, "/"): // a WasmPlugin's URL needs no scheme
 		text = strings.TrimPrefix(m.urls("://"+text, at.isOpaque), "://")
 	default:

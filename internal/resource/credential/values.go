@@ -12,7 +12,8 @@ import (
 var (
 	// valueSyntax matches what decides whether a value is valid, or is replaced later: spaces, control characters, quotes, escapes,
 	// Envoy's format operators and templates.
-	valueSyntax = regexp.MustCompile(`[\x00-\x20\x7f"']+|%[A-Z_]+(?:\([^)]*\))?(?::\d+)?%|%[0-9A-Fa-f]{2}|%|\\.?|\$\{[^}]*\}|\{\{.*?\}\}`)
+	valueSyntax = regexp.MustCompile(`[\x00-\x20\x7f"']+|%[A-Z]{3}[A-Z0-9_]*(?:\([^)]*\))?(?::\d+)?%|` +
+		`%[0-9A-Fa-f]{2}|%|\\.?|\$\{[^}]*\}|\{\{.*?\}\}`)
 	// regexSyntax matches all but the literal characters of a regular expression in RE2's syntax.
 	regexSyntax = regexp.MustCompile(`\\[pPx]\{[^}]*\}|\\x..|\\[pP].|\\[0-7]{1,3}|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]])*\]|\{[\d,]*\}|` +
 		`\(\?P?<\w+>|\(\?[a-zA-Z-]*:?|[.^$|()*+?{}\[\]]`)
@@ -20,6 +21,8 @@ var (
 	cookiePattern = regexp.MustCompile(`(?:([\w.-]+)=)?([^;]+)`)
 	jwtPattern    = regexp.MustCompile(`eyJ[\w-]+\.(eyJ[\w-]+)\.([\w-]{17,})`)
 	hostPattern   = regexp.MustCompile(`^([a-z0-9*-]+\.)+[a-z]+(:\d+)?$`)
+	// selfDescribed matches plain words such as "mysecretkey".
+	selfDescribed = regexp.MustCompile(`^[\w-]*(secret|passw)[\w-]*$`)
 
 	urlPattern  = regexp.MustCompile("(://[^\\s\"'<>`]+)")
 	userPattern = regexp.MustCompile(`^://([^/?#]*)@`)
@@ -39,6 +42,8 @@ func (m *Masker) value(text string, l level) string {
 		return m.urls(text, false)
 	case strings.Contains(text, `{"`): // such as the claims of a simulated token
 		return text
+	case l == possible && selfDescribed.MatchString(text):
+		return m.mask(text)
 	case l == cookies:
 		return replaceGroups(cookiePattern, text, func(groups []string) string {
 			own := levelOf(groups[1])
