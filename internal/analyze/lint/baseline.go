@@ -19,6 +19,7 @@ func without(list []*finding, known []result.Finding) []*finding {
 
 // withoutBaseline removes the findings of a stored report, which another release may have worded differently.
 func withoutBaseline(list []*finding, baseline []result.Finding) []*finding {
+	baseline = withMaskedFingerprints(baseline, withDuplicates(list))
 	unmatched := sets.New(withoutMatches(withDuplicates(list), baseline, identical, sameFingerprint, sameSubjects, (*result.Finding).Same)...)
 	return slices.DeleteFunc(slices.Clone(list), func(f *finding) bool {
 		isDuplicateKnown := f.duplicate != nil && !unmatched.Has(f.duplicate)

@@ -1,11 +1,14 @@
 package lint
 
 import (
+	"cmp"
 	"encoding/json"
 	"regexp"
+	"slices"
 	"strconv"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
@@ -24,18 +27,46 @@ func addFingerprints(snap *snapshot.Snapshot, findings []*finding) {
 			objects[f.Object] = decodedObject(snap, f.Object)
 		}
 		if value := valueInList(objects[f.Object], f.Field); value != nil {
-			f.Fingerprint = effect.Digest(listIndex.ReplaceAllString(f.Field, ""), value, f.subjects)
+			field := listIndex.ReplaceAllString(f.Field, "")
+			f.Fingerprint = effect.Digest(field, value, f.subjects)
+			if plain := unmasked(value, snap.OfCluster(f.Object.Cluster).Credentials); plain != nil {
+				f.unmaskedFingerprint = effect.Digest(field, plain, f.subjects)
+			}
 		}
 	}
+}
+
+// unmasked returns generic JSON with its real credentials, or nil if it has none that are known.
+func unmasked(value any, known *credential.Known) (plain any) {
+	if !known.HasValues() {
+		return nil
+	}
+	text, _ := json.Marshal(value) // it came from JSON
+	if json.Unmarshal(known.RevealJSON(text), &plain) != nil {
+		return nil
+	}
+	return plain
+}
+
+// withMaskedFingerprints converts the fingerprints of a baseline from a release that did not mask credentials.
+func withMaskedFingerprints(baseline []result.Finding, list []*finding) []result.Finding {
+	masked := map[string]string{}
+	for _, f := range list {
+		if f.unmaskedFingerprint != "" {
+			masked[f.unmaskedFingerprint] = f.Fingerprint
+		}
+	}
+	baseline = slices.Clone(baseline)
+	for i := range baseline {
+		baseline[i].Fingerprint = cmp.Or(masked[baseline[i].Fingerprint], baseline[i].Fingerprint)
+	}
+	return baseline
 }
 
 // decodedObject returns a resource's spec field as generic JSON, or nil.
 func decodedObject(snap *snapshot.Snapshot, ref result.Ref) any {
 	key := snapshot.Key{Kind: ref.Kind, Namespace: ref.Namespace, Name: ref.Name}
 	text, err := json.Marshal(snap.OfCluster(ref.Cluster).SpecOf(key))
-	if unmasked := snap.OfCluster(ref.Cluster).Credentials.RevealJSON(text); unmasked != nil {
-		text = unmasked
-	}
 	var spec any
 	if err != nil || json.Unmarshal(text, &spec) != nil {
 		return nil
