@@ -51,6 +51,7 @@ func TestCredentialsAreMasked(t *testing.T) {
 		`private_key: {inline_string: "-----BEGIN PRIVATE KEY-----\nHIDEme\nHIDEtoo\n-----END PRIVATE KEY-----\n"}`,
 		`header: {name: x-token, string_match: {safe_regex: {regex: HIDE-me.*}}}`,
 		`inline_code: "function f(h) return h:get('x-key') == 'HIDE-me-1' or 'HIDE9f8e7d6c5b4a3210' end"`,
+		`queryParams: {key: {exact: HIDE-me-1}}`,
 		`set: {x-debug-pass: hideme, x-key: hide-my-secret, x-team: 11111111112222222222abcdefabcdef}`,
 		`pluginConfig: {hmac_key: hideme, headers: ["Authorization: Token HIDEme"]}`,
 		`expression: "request.headers['x-token'].startsWith('HIDE-me-1') || request.headers['x-api-key'] in ['HIDEme', 'HIDEtoo']"`,

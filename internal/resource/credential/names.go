@@ -34,8 +34,8 @@ var (
 	// publicPrefixes start the names of Envoy's own headers, of CORS headers, and of the fields that locate a JWT.
 	publicPrefixes = []string{":", "x-envoy-", "access-control-", "fromCookies", "from_cookies", "imagePullSecret"}
 
-	knownToken = regexp.MustCompile(`^([sr]k_(live|test)_|sk-|gh[opsu]_|github_pat_|glpat-|xox[a-z]-|hv[sb]\.|whsec_|AKIA|AIza|eyJ)[\w.-]{12,}$|` +
-		`^[0-9a-f]{32,}$|^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$`)
+	knownToken = regexp.MustCompile(`^([sr]k_(live|test)_|sk-|gh[opsu]_|github_pat_|glpat-|xox[a-z]-|hv[sb]\.|whsec_|` +
+		`AKIA|AIza|eyJ)[\w.-]{12,}$|^[0-9a-f]{32,}$|^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$`)
 )
 
 // wordsOf splits a name in any style into lowercase words without a plural ending.

@@ -118,12 +118,13 @@ func (at place) child(field string) place {
 	inner := place{parent: spelling, isOpaque: at.isOpaque || spelling == "pluginconfig" || spelling == "configuration"}
 	kind, isValue := valueFields[spelling]
 	own := levelOf(field)
+	isNamed := slices.Contains(headerMaps, at.parent) && at.name == "" && !isValue && !isHeaderField(spelling)
 	switch {
 	case at.parent == "metadata", at.parent == "environmentvariables" && strings.HasPrefix(field, "ISTIO_META_"):
 		if own > unnamed { // as in Masker.metadata
 			inner.level = own
 		}
-	case slices.Contains(headerMaps, at.parent) && at.name == "" && !isValue && !isHeaderField(spelling):
+	case isNamed, at.parent == "queryparams" && field == "key":
 		inner.level, inner.name = headerLevel(field), field
 	case isValue, at.parent == "credentials" && field == "key", at.name != "" && (field == "header" || field == "environment"):
 		inner.level, inner.name, inner.kind = at.level, at.name, kind
