@@ -66,7 +66,8 @@ func TestEditsOutsideTheEnvironments(t *testing.T) {
 		kustomization:     "resources:\n- policy.yaml\n- app.yaml\n" + patch,
 		"team/patch.yaml": "- {op: add, path: /spec/action, value: ALLOW}\n",
 		"pay/ledger.yaml": service("pay/ledger"), "pay/unused.yaml": service("pay/unused"), "pay/namespace.yaml": namespace,
-		"istio/control-plane.yaml": istiodValues, "bin/deploy": deployScript,
+		"istio/control-plane.yaml": istiodValues, "bin/deploy": deployScript, "traefik/values.yaml": "pilot: {enabled: true}",
+		"team/inner/kustomization.yaml": "resources: [policy.yaml]", "team/inner/policy.yaml": allowOnly("shop/inner", "*"),
 	}.with(chartWith("{client: web, note: a}", allowOnly("shop/web", "cluster.local/ns/shop/sa/{{ .Values.client }}")))
 	edit := func(name, file, old, replacement string, status int) editCase {
 		return editCase{name, base, base.edited(t, file, old, replacement), status}
@@ -84,6 +85,21 @@ func TestEditsOutsideTheEnvironments(t *testing.T) {
 		edit("kustomization lists a policy", kustomization, "- app.yaml", "- app.yaml\n- spare.yaml", noVerdict),
 		edit("kustomization sets a namespace", kustomization, patch, patch+"namespace: other\n", noVerdict),
 		edit("kustomization sets an image", kustomization, patch, patch+"images: [{name: app, newTag: v2}]\n", passes),
+		edit("kustomization repeats a namespace", "team/inner/kustomization.yaml", "resources", "namespace: shop\nresources", passes),
+		edit("kustomization adds a label", kustomization, patch, patch+"commonLabels: {team: a}\n", passes),
+		edit("kustomization sets a revision", kustomization, patch, patch+"labels: [{pairs: {istio.io/rev: a}}]\n", noVerdict),
+		edit("kustomization scales any kind", kustomization, patch,
+			patch+"- {target: {name: app}, patch: '[{op: add, path: /spec/replicas, value: 2}]'}\n", passes),
+		edit("kustomization patches any kind", kustomization, patch,
+			patch+"- {target: {name: cart}, patch: '[{op: remove, path: /spec/rules}]'}\n", noVerdict),
+		with("kustomization is split", repository{
+			kustomization: strings.Replace(base[kustomization], "policy.yaml", "sub", 1), policy: "",
+			"team/sub/kustomization.yaml": "resources: [policy.yaml]", "team/sub/policy.yaml": cartPolicy,
+		}, passes),
+		edit("spacing of a template", "chart/templates/all.yaml", "{{ .Values.client }}", "{{.Values.client}}", passes),
+		edit("value in a template", "chart/templates/all.yaml", ".Values.client", ".Values.note", noVerdict),
+		with("Telemetry", repository{"team/traces.yaml": meshtest.Object("Telemetry", "shop/traces", "tracing: [{}]")}, passes),
+		edit("another program's pilot", "traefik/values.yaml", "true", "false", passes),
 		edit("patch of a policy", "team/patch.yaml", "ALLOW", "DENY", noVerdict),
 		edit("value of a policy", "chart/values.yaml", "client: web", "client: other", noVerdict),
 		edit("other value", "chart/values.yaml", "note: a", "note: b", passes),
@@ -151,6 +167,11 @@ func TestEditsThatNoRequestShows(t *testing.T) {
 		base := storefront.with(repository{file: files[file]})
 		return editCase{name, base, base.edited(t, file, old, replacement), status}
 	}
+	wrongDelegate := storefront.with(repository{"delegate.yaml": strings.Replace(files["delegate.yaml"], "80", "81", 1)})
+	installed := storefront.with(repository{
+		"mesh-settings.yaml": istiodValues,
+		"istio.yaml":         "{apiVersion: install.istio.io/v1alpha1, kind: IstioOperator, metadata: {name: a}, spec: {profile: minimal}}",
+	})
 	stores := storefront.with(repository{
 		"client.yaml": clientNaming("redis://cache-master:6379"),
 		"cache.yaml":  remoteRelease("shop/cache", "{}"), "other.yaml": remoteRelease("shop/other", "{}"),
@@ -177,6 +198,12 @@ func TestEditsThatNoRequestShows(t *testing.T) {
 		edit("route of an agentgateway", "agent.yaml", "port: 80}", "port: 81}", noVerdict),
 		edit("listener of an agentgateway", "agent.yaml", "8080", "8081", noVerdict),
 		{"new delegate", storefront, storefront.with(repository{"delegate.yaml": files["delegate.yaml"]}), passes},
+		{"new delegate with a wrong port", storefront, wrongDelegate, noVerdict},
+		{"repaired delegate", wrongDelegate, wrongDelegate.edited(t, "delegate.yaml", "81", "80"), passes},
+		edit("timeout of a delegate", "delegate.yaml", "[{route", "[{timeout: 5s, route", passes),
+
+		{"unused values beside istiod", installed, installed.edited(t, "mesh-settings.yaml", "ALLOW_ANY", "REGISTRY_ONLY"), noVerdict},
+		{"unused autoscaler beside istiod", installed, installed.edited(t, "mesh-settings.yaml", "Min: 2", "Min: 3"), passes},
 
 		{"removed release that a client names", stores, stores.with(repository{"cache.yaml": ""}), noVerdict},
 		{"removed with its client", stores, stores.with(repository{"cache.yaml": "", "client.yaml": clientNaming("http://cart")}), passes},
@@ -190,6 +217,22 @@ func TestEditsThatNoRequestShows(t *testing.T) {
 		withHook("hook deletes a Job", "{events: [presync], command: kubectl, args: [delete, job, migrate]}", passes),
 		withHook("hook cleans up", "{events: [postuninstall], command: kubectl, args: [delete, ns, shop]}", passes),
 	}, "-f", ".", "-R", "--allow-network=false")
+}
+
+func TestHookThatAppliesManifests(t *testing.T) {
+	const helmfile = "releases:\n- name: shop\n  namespace: shop\n  chart: ./chart\n"
+	base := chartWith("{}", wholeStorefront).with(repository{
+		"helmfile.yaml": helmfile, "extra/policy.yaml": cartPolicy, "read/policy.yaml": allowOnly("shop/web", "*"),
+		"notes.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: notes}}",
+	})
+	applying := func(path string, status int) editCase {
+		hooks := "  hooks: [{events: [postsync], command: kubectl, args: [apply, -f, '" + path + "']}]\n"
+		return editCase{path, base, base.with(repository{"helmfile.yaml": helmfile + hooks}), status}
+	}
+	checkEdits(t, []editCase{
+		applying("extra", noVerdict), applying("./extra/policy.yaml", noVerdict),
+		applying("read", passes), applying("notes.yaml", passes), applying("https://example.com/crds.yaml", passes),
+	}, "-f", "helmfile.yaml", "-f", "read")
 }
 
 func TestOverriddenOverlayInTheSettings(t *testing.T) {

@@ -32,7 +32,11 @@ func TestVerdictsWithValuesFiles(t *testing.T) {
 		"policy for another chart's route": {[]repository{twoCharts, twoCharts.edited(t, "web/values-prod.yaml", "false", "true")}, noVerdict},
 		"new timeout":                      {[]repository{environments, environments.edited(t, prod, "5s", "6s")}, passes},
 		"route switched off":               {[]repository{environments, environments.edited(t, prod, "true", "false")}, noVerdict},
-		"new environment":                  {[]repository{chart, environments}, noVerdict},
+		"new environment":                  {[]repository{chart, environments}, passes},
+		"new environment with its own host": {
+			[]repository{environments, environments.with(repository{"chart/values-qa.yaml": "{public: true, host: qa.example.com}"})}, passes},
+		"new environment with a wrong port": {
+			[]repository{noDefaults, noDefaults.with(repository{"chart/values-qa.yaml": "{route: {port: 81}}"})}, noVerdict},
 		"new private environment": {
 			[]repository{environments, environments.with(repository{"chart/values-qa.yaml": "{public: false}"})}, passes},
 		"no defaults, wrong port":  {[]repository{noDefaults, noDefaults.edited(t, prod, "80", "81")}, noVerdict},

@@ -2,10 +2,12 @@ package coverage
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 
 	networking "istio.io/api/networking/v1alpha3"
+	corev1 "k8s.io/api/core/v1"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -14,11 +16,14 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
 
-// checkUntracedRoutes reports the edited and removed routes that no simulated proxy has, although a real one might.
+// checkUntracedRoutes reports the changed routes that no simulated proxy has, although a real one might.
 func (c *Comparison) checkUntracedRoutes() {
 	changesSpec := func(f result.FieldChange) bool { return strings.HasPrefix(f.Path, "spec") }
 	for i := range c.edits {
 		in := &c.edits[i]
+		if in.Base.IsZero() {
+			c.checkNewDelegate(in.Head)
+		}
 		if in.Base.IsZero() || !in.Head.IsZero() && !slices.ContainsFunc(in.Fields, changesSpec) {
 			continue
 		}
@@ -30,12 +35,73 @@ func (c *Comparison) checkUntracedRoutes() {
 					gateway.Namespace, gateway.Name).
 					Next("Test the change with real requests."))
 		}
-		if lacksRoot(base, key) && !hasRoot(head, key) {
+		if lacksRoot(base, key) && !hasRoot(head, key) && !c.keepsDelegatedRequests(in) {
 			c.gaps.Block("root-missing", in.Ref(),
 				effect.Problem("the change edits or removes this delegate VirtualService, but its root is not in the input.").
 					Next("Add the root VirtualService "+effect.ToInput+", or use --on with a cluster snapshot."))
 		}
 	}
+}
+
+// checkNewDelegate reports a new delegate that cannot work with any root. It is no definite failure, because no root might use it.
+func (c *Comparison) checkNewDelegate(ref result.Ref) {
+	if !lacksRoot(c.Head.Mesh.Snapshot.In(ref.Cluster), keyOf(ref)) {
+		return
+	}
+	if to := missingPortOf(c.Head, ref); to != nil {
+		c.gaps.Block("root-missing", ref,
+			effect.Problem("this delegate VirtualService routes to port %d of %s, but the Service has no such port.",
+				to.GetPort().GetNumber(), to.GetHost()).
+				Explain("Its root is not in the input.").
+				Next("Correct the port. To check the requests, add the root VirtualService "+effect.ToInput+"."))
+	}
+}
+
+var (
+	tuningField          = regexp.MustCompile(`^spec\.http\[[^]]*]\.(name|timeout|retries)\b`)
+	destinationPortField = regexp.MustCompile(`\.destination\.port\b`)
+)
+
+// keepsDelegatedRequests reports an edit of a delegate that loses no request with any root: it tunes routes, or corrects their ports.
+func (c *Comparison) keepsDelegatedRequests(in *result.Input) bool {
+	if in.Head.IsZero() {
+		return false
+	}
+	isRepair := missingPortOf(c.Base, in.Base) != nil && missingPortOf(c.Head, in.Head) == nil
+	ports := 0
+	for _, field := range in.Fields {
+		if destinationPortField.MatchString(field.Path) {
+			ports++
+		} else if strings.HasPrefix(field.Path, "spec") && !tuningField.MatchString(field.Path) {
+			return false
+		}
+	}
+	return ports == 0 || ports == 1 && isRepair
+}
+
+// missingPortOf returns a destination of a VirtualService whose Service is in the input, but lacks the port. Otherwise, it returns nil.
+func missingPortOf(n *dataplane.Network, ref result.Ref) *networking.Destination {
+	s := n.Mesh.Snapshot.In(ref.Cluster)
+	vs := snapshot.Find(s.VirtualServices, keyOf(ref))
+	if vs == nil {
+		return nil
+	}
+	for _, route := range vs.Spec.GetHttp() {
+		for _, target := range route.GetRoute() {
+			to := target.GetDestination()
+			name, namespace, _ := strings.Cut(strings.TrimSuffix(to.GetHost(), ".svc."+s.ClusterDomain()), ".")
+			service := snapshot.Find(s.Services, snapshot.Key{Kind: "Service", Namespace: cmp.Or(namespace, ref.Namespace), Name: name})
+			isUsed := target.GetWeight() > 0 || len(route.GetRoute()) == 1
+			if !isUsed || to.GetPort() == nil || service == nil || service.Placeholder() || service.Spec == nil || len(service.Spec.Ports) == 0 {
+				continue
+			}
+			isPort := func(port corev1.ServicePort) bool { return int64(port.Port) == int64(to.GetPort().GetNumber()) }
+			if !slices.ContainsFunc(service.Spec.Ports, isPort) {
+				return to
+			}
+		}
+	}
+	return nil
 }
 
 // unmodeledGatewayOf follows a Gateway API route or a ListenerSet to its Gateways. A Gateway leads to itself.

@@ -136,6 +136,7 @@ func addHiddenChanges(change *render.Change, base, head *snapshot.Snapshot) []re
 	change.MayAffect = func(part *render.Unanalyzed) bool { return mayAffect(part, base) || mayAffect(part, head) }
 	change.Uses = usesOf(head, change.Head)
 	change.IstiodDigest = placeholder.IstiodDigest
+	change.HasIstiod = len(base.Istiods) > 0 && len(head.Istiods) > 0 && !head.Running()
 	gaps, unused := render.Account(change)
 	if change.SeesRemovals {
 		gaps = slices.Concat(render.CompareDefinitions(change.Base, change.Head), gaps, identityGaps(change.Head.Unanalyzed, base, head))

@@ -1,6 +1,7 @@
 package placeholder
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"regexp"
@@ -15,8 +16,10 @@ import (
 )
 
 var (
-	mentionsIstiod = regexp.MustCompile(`meshConfig|pilot|PILOT_|istiod`)
-	declaresKind   = regexp.MustCompile(`(?m)^kind:`)
+	mentionsIstiod = regexp.MustCompile(`meshConfig|PILOT_|istiod`)
+	// confirmsPilot matches a sign that a key named pilot is Istio's. Traefik and some applications also have one.
+	confirmsPilot = regexp.MustCompile(`[iI]stio|ISTIO|\bENABLE_|traceSampling|autoscale[A-Z]|\b(revision|cni):`)
+	declaresKind  = regexp.MustCompile(`(?m)^kind:`)
 	// valuesKey matches the keys under which installers such as Ansible, Argo CD and Fleet have inline Helm values.
 	valuesKey = regexp.MustCompile(`^(release_)?values(Object|Content|Inline)?$`)
 )
@@ -24,7 +27,8 @@ var (
 // findIstiodValues returns the values of istiod's chart in a file, at any depth.
 func findIstiodValues(file string, content []byte) (found []map[string]any) {
 	isNamed := isNamedForIstiod(file)
-	if !isNamed && !mentionsIstiod.Match(content) {
+	hasPilot := bytes.Contains(content, []byte("pilot")) && (confirmsPilot.MatchString(file) || confirmsPilot.Match(content))
+	if !isNamed && !hasPilot && !mentionsIstiod.Match(content) {
 		return nil
 	}
 	for _, doc := range source.Cut(file, content) {

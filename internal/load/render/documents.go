@@ -64,7 +64,7 @@ func (c *Change) documentsOf(file source.Path) []document {
 	case isScript(file) && !isManifest:
 		return scriptDocuments(file, string(text))
 	case kustomize.IsFileName(name), isJSONPatch(file, text):
-		return inFile(file, kustomizationDocuments(file.Dir(), map[string]bool{}))
+		return inFile(file, kustomizationDocuments(file.Dir()))
 	case terraform.IsSource(name): // most of its blocks are unrelated
 		text = bytes.ReplaceAll(text, []byte("\n}\n"), []byte("\n}\n---\n"))
 	}
@@ -100,7 +100,7 @@ func documentsIn(text []byte) (docs []document) {
 		return nil
 	}
 	enclosing := "" // the template logic before a document separator
-	for _, doc := range source.Split("", text) {
+	for _, doc := range source.Split("", spacedAction.ReplaceAll(text, []byte("{{$1}}"))) {
 		var content any
 		isDecoded := !doc.Invalid && !codeComment.Match(doc.Text) && doc.Decode(&content) == nil
 		_, isText := content.(string)
@@ -120,7 +120,7 @@ func documentsIn(text []byte) (docs []document) {
 
 func templateDocument(doc *source.Document, enclosing string) document {
 	text := withoutComments(string(codeComment.ReplaceAll(doc.Text, []byte("$1{%$2"))))
-	found := document{id: doc.ID, form: asTemplate, digest: source.Digest(enclosing, source.Significant(text))}
+	found := document{id: doc.ID, form: asTemplate, digest: source.Digest(canonicalTemplate(enclosing), canonicalTemplate(text))}
 	if kind := literalKind.FindStringSubmatch(text); kind != nil {
 		found.id.Kind = kind[1]
 	}
@@ -138,6 +138,7 @@ func decodedDocuments(doc *source.Document, content any) (docs []document) {
 	switch weight := weightOf(doc); {
 	case weight == weightControlPlane:
 		add(trafficRule, effect.SignificantValues(fields, true))
+	case doc.Kind == "Telemetry": // it decides no request
 	case weight >= weightRoute, isNetworkRule(doc, fields):
 		add(trafficRule, istioMetadata(fields), fields["spec"], fields["specs"], fields["data"])
 	case doc.Kind == "Service" && doc.Group == "":

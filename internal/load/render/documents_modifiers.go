@@ -3,6 +3,7 @@ package render
 import (
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
@@ -37,6 +38,7 @@ func isJSONPatch(file source.Path, text []byte) bool {
 type kustomizationEdits struct {
 	Namespace, NamePrefix, NameSuffix string
 	CommonLabels                      map[string]any
+	Labels                            []kustomize.Label
 	Replacements                      []any
 	Patches, PatchesJSON6902          []kustomize.Patch
 	PatchesStrategicMerge             []string
@@ -44,7 +46,16 @@ type kustomizationEdits struct {
 
 // kustomizationDocuments returns one document for each resource that a kustomization includes, without building it.
 // The digest covers the resource's identity and the edits, because the file of the resource accounts for its content.
-func kustomizationDocuments(dir source.Path, visited map[string]bool) (docs []document) {
+func kustomizationDocuments(dir source.Path) []document {
+	docs := includedDocuments(dir, map[string]bool{})
+	for i := range docs {
+		docs[i].digest = source.Digest(docs[i].id, docs[i].digest)
+	}
+	return docs
+}
+
+// includedDocuments returns the digest of only the edits, so a kustomization that does not edit a resource leaves no trace in it.
+func includedDocuments(dir source.Path, visited map[string]bool) (docs []document) {
 	if visited[dir.Key()] || kustomize.File(dir).IsZero() {
 		return nil
 	}
@@ -52,7 +63,7 @@ func kustomizationDocuments(dir source.Path, visited map[string]bool) (docs []do
 	included, _ := kustomize.Includes(dir)
 	for _, at := range included {
 		if at.IsDir() {
-			docs = append(docs, kustomizationDocuments(at, visited)...)
+			docs = append(docs, includedDocuments(at, visited)...)
 			continue
 		}
 		text, _ := at.Read() // a remote or missing resource shows nothing
@@ -64,8 +75,10 @@ func kustomizationDocuments(dir source.Path, visited map[string]bool) (docs []do
 	patches := edits.patchesIn(dir)
 	for i := range docs {
 		doc := &docs[i]
-		doc.digest = source.Digest(doc.digest, edits.Namespace, edits.NamePrefix, edits.NameSuffix, edits.CommonLabels,
-			edits.replacementsFor(doc.id.Kind), patches[doc.id.Kind], patches[""])
+		changes := slices.Concat(edits.selectorLabelsFor(doc), edits.replacementsFor(doc.id.Kind), patches[doc.id.Kind], patches[""])
+		if len(changes) > 0 || edits.NamePrefix+edits.NameSuffix != "" {
+			doc.digest = source.Digest(doc.digest, edits.NamePrefix, edits.NameSuffix, changes)
+		}
 		if edits.Namespace != "" {
 			doc.id.Namespace = edits.Namespace
 		}
@@ -77,7 +90,7 @@ func identitiesIn(text []byte) []document {
 	docs := documentsIn(text)
 	for i := range docs {
 		docs[i].form = asModifier
-		docs[i].digest = source.Digest(docs[i].id)
+		docs[i].digest = ""
 	}
 	return docs
 }
@@ -99,10 +112,50 @@ func (k *kustomizationEdits) patchesIn(dir source.Path) map[string][]any {
 			if patch.Target != nil {
 				kind = patch.Target.Kind
 			}
-			byKind[kind] = append(byKind[kind], kustomize.SignificantPatch(patch.Target, doc.Text)...)
+			kinds := []string{kind}
+			if kind == "" && editsOnlyWorkloads(doc.Text) {
+				kinds = workloadKinds
+			}
+			for _, kind := range kinds {
+				byKind[kind] = append(byKind[kind], kustomize.SignificantPatch(patch.Target, doc.Text)...)
+			}
 		}
 	}
 	return byKind
+}
+
+var workloadPointer = regexp.MustCompile(`^/spec/(replicas|strategy|template)(/|$)`)
+
+// editsOnlyWorkloads reports a JSON patch of fields that no route, policy or Service has.
+func editsOnlyWorkloads(patch []byte) bool {
+	type operation struct{ Path string }
+	var operations []operation
+	err := (&source.Document{Text: patch}).Decode(&operations)
+	return err == nil && !slices.ContainsFunc(operations, func(o operation) bool { return !workloadPointer.MatchString(o.Path) })
+}
+
+// selectorLabelsFor returns the labels that Kustomize adds to the selector of a resource, or that Istio reads.
+// Kustomize does not know the selectors of Istio's own resources.
+func (k *kustomizationEdits) selectorLabelsFor(doc *document) []any {
+	hasSelector := doc.role == servicePort || doc.role == workload || doc.id.Kind == "NetworkPolicy"
+	labels := map[string]any{}
+	add := func(key string, value any, includesSelectors bool) {
+		if hasSelector && includesSelectors || strings.Contains(key, "istio") {
+			labels[key] = value
+		}
+	}
+	for key, value := range k.CommonLabels {
+		add(key, value, true)
+	}
+	for _, group := range k.Labels {
+		for key, value := range group.Pairs {
+			add(key, value, group.IncludeSelectors || len(group.FieldSpecs) > 0)
+		}
+	}
+	if len(labels) == 0 {
+		return nil
+	}
+	return []any{labels}
 }
 
 func (k *kustomizationEdits) replacementsFor(kind string) []any {

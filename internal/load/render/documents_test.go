@@ -25,6 +25,29 @@ func TestInlineTexts(t *testing.T) {
 	}
 }
 
+func TestCanonicalTemplate(t *testing.T) {
+	const template = "apiVersion: networking.istio.io/v1beta1\nkind: Sidecar\nmetadata:\n  name: {{ .Values.name | quote }}\n" +
+		"spec:\n  workloadSelector:\n    labels:\n      app: \"a b\"\n"
+	for _, edit := range []struct {
+		old, replacement string
+		matters          bool
+	}{
+		{"v1beta1", "v1", false},
+		{"{{ .Values.name | quote }}", "{{ .Values.name|quote }}", false},
+		{"spec:", "  labels:\n    team: {{ .Values.team }}\n    {{- include \"app.labels\" . | nindent 4 }}\nspec:", false},
+		{"spec:", "  labels:\n    istio.io/rev: a\nspec:", true},
+		{"spec:", "  labels:\n    {{- toYaml .Values.labels | nindent 4 }}\nspec:", true},
+		{"spec:", "  labels:\n    team: a\n  namespace: b\nspec:", true},
+		{"a b", "a  b", true},
+		{"app:", "name:", true},
+	} {
+		edited := strings.Replace(template, edit.old, edit.replacement, 1)
+		if differs := canonicalTemplate(edited) != canonicalTemplate(template); differs != edit.matters {
+			t.Errorf("replacing %q with %q: differs is %t", edit.old, edit.replacement, differs)
+		}
+	}
+}
+
 func FuzzScriptDocuments(f *testing.F) {
 	f.Add("kubectl apply -f - <<EOF\napiVersion: v1\nkind: Service\nspec: {ports: [1]}\nEOF\necho 'a\n'")
 	f.Fuzz(func(t *testing.T, script string) {

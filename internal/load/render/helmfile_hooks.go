@@ -14,7 +14,9 @@ var (
 	// changesMesh matches the hooks whose effect no manifest shows.
 	changesMesh = regexp.MustCompile(`(?s)\bistioctl\b|\bkubectl\b.*\b(label|annotate|patch)\b.*istio`)
 	// kubectlEdit captures the arguments of a command that removes or modifies existing resources.
-	kubectlEdit = regexp.MustCompile(`\bkubectl\b[^;&|\n]*?[\s\[](?:delete|patch|replace)\s([^;&|\n]*)`)
+	kubectlEdit  = regexp.MustCompile(`\bkubectl\b[^;&|\n]*?[\s\[](?:delete|patch|replace)\s([^;&|\n]*)`)
+	kubectlApply = regexp.MustCompile(`\bkubectl\b[^;&|\n]*?[\s\[](apply|create)\s`)
+	manifestFlag = regexp.MustCompile(`\s(?:-f|-k|--filename|--kustomize)[\s=]+["']?([^\s"';\]]+)`)
 	// harmlessKind matches the resources that hooks often clean up, and that route no request.
 	harmlessKind = regexp.MustCompile(`(?i)(^|\s)(jobs?|cronjobs?|pods?|po|secrets?|configmaps?|cm|pvcs?|` +
 		`persistentvolume\w*|storageclass\w*)(\.\w+)?([\s/\]]|$)`)
@@ -36,7 +38,41 @@ func (s *step) recordHook(hook any) {
 			Object: s.object, Subject: "a hook that deletes or modifies resources", Digest: source.Digest(commandLine), OnlyNew: true,
 			Reason: effect.Problem("mesh-audit does not run hooks.").Next("Make the edit in the manifests, or check its effect."),
 		})
+	case !onlyCleansUp && s.appliesUnreadRules(commandLine):
+		s.unanalyzed = append(s.unanalyzed, Unanalyzed{
+			Object: s.object, Subject: "a hook that applies routes or policies", Digest: source.Digest(commandLine), OnlyNew: true,
+			Reason: effect.Problem("mesh-audit does not run hooks.").Next("Add the hook's manifests " + effect.ToInput + "."),
+		})
 	default:
 		s.warnIfNew("A hook was added or changed. mesh-audit does not run hooks, so check that it does not affect traffic.", hook)
 	}
+}
+
+// appliesUnreadRules reports whether a command applies a route or policy from its own text, or from a local file outside the input.
+func (s *step) appliesUnreadRules(commandLine string) bool {
+	if !kubectlApply.MatchString(commandLine) {
+		return false
+	}
+	if declaresRule.MatchString(commandLine) {
+		return true
+	}
+	dir := s.entry.path.Root().Join(s.object.Source.File).Dir()
+	var words []string
+	for _, match := range manifestFlag.FindAllStringSubmatch(commandLine, -1) {
+		words = append(words, match[1])
+	}
+	for _, at := range existingPaths(dir, words) {
+		if slices.ContainsFunc(filesBelow(at), s.isUnreadRule) {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *step) isUnreadRule(file source.Path) bool {
+	if !IsManifestName(file.Base()) || slices.ContainsFunc(s.entries, func(e *entry) bool { return e.path.Contains(file) }) {
+		return false
+	}
+	text, _ := file.Read() // an unreadable file has no resources
+	return slices.ContainsFunc(documentsIn(text), func(doc document) bool { return doc.role == trafficRule })
 }

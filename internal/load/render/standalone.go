@@ -63,7 +63,7 @@ func (s *step) standaloneChart(ctx context.Context) {
 	}
 	metadata, _ := helm.ReadMetadata(e.path) // loading the chart reports errors
 	switch {
-	case metadata.Type == "library":
+	case metadata.Type == "library", s.Base == nil && s.Trial.isNewEnvironment && s.Trial.byChart[e.name] != nil:
 		return
 	case optional && s.released.lackIstioFrom(&metadata):
 		in.Namespace = "istio-system"

@@ -19,6 +19,8 @@ type UnusedFile struct {
 	Relevance Relevance
 	// Gap has the reason and the next step, from NotRendered on.
 	Gap result.Gap
+	// Trial, if it is set, renders a new values file. The file is analyzed if that comparison passes.
+	Trial *Trial
 
 	// The following fields are only for Unassigned; see OutsideChanges.
 	outside     *outsideEdit // nil if the file is exempt, or changes no document
@@ -97,7 +99,11 @@ func (c *Change) unrenderedValues(e fileEdit) (found []UnusedFile) {
 		for _, in := range s.installations {
 			isNew := e.before.IsMissing() && s.valuesFiles[e.after.String()] == ""
 			if (len(s.valuesFiles) == 0 || isNew) && in.mayHaveValues(e.after) { // otherwise, the trials show the effect
-				found = append(found, s.unusedValuesFile(in, e))
+				file := s.unusedValuesFile(in, e)
+				if isNew && s.valuesFiles != nil {
+					file.Trial = c.newValuesTrial(s.entry.name, file.Name)
+				}
+				found = append(found, file)
 			}
 		}
 	}
@@ -165,6 +171,9 @@ func (s *step) unusedValuesFile(in *installation, e fileEdit) UnusedFile {
 		_ = known.MergeFile(in.location.Join("values.yaml")) // a chart does not need defaults
 	}
 	known.Merge(in.Values.Merged)
+	for name := range s.valuesFiles {
+		_ = known.MergeText(result.Source{}, s.valuesTexts[name]) // findValuesFiles has parsed it
+	}
 	foreign := effect.Unmatched(slices.Collect(maps.Keys(edited.Merged)), slices.Collect(maps.Keys(known.Merged)), strings.Clone)
 	if edited.Merged["apiVersion"] != nil || len(foreign) == len(edited.Merged) {
 		return UnusedFile{}

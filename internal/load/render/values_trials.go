@@ -26,6 +26,20 @@ type valuesTrial struct {
 	changed []*step             // both versions of the charts that need the trial
 	sides   [2]*Summary         // of the base and the head, with default values
 	digests map[string]string   // significantDigest by text, shared by all trials
+	// isNewEnvironment reports that nothing ran with the files, so the base has no version of the charts.
+	isNewEnvironment bool
+}
+
+// newValuesTrial renders a chart with a new file that extends no other. Beside other values files, it is for a new environment.
+// The first values file might instead replace the defaults of a running release.
+func (c *Change) newValuesTrial(chart, file string) *Trial {
+	before := c.Base.unusedValues[chart]
+	if before == nil {
+		return nil
+	}
+	return &Trial{Assumes: WithValues, Files: []string{file}, valuesTrial: valuesTrial{
+		byChart: map[string][]string{chart: {file}}, sides: [2]*Summary{c.Base, c.Head}, isNewEnvironment: len(before.valuesFiles) > 0,
+	}}
 }
 
 // valuesTrials returns the ways in which the changed charts and values files might be deployed. It returns nil if there are too many.
