@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 	"github.com/mesh-audit/mesh-audit/internal/predict/diff"
+	"github.com/mesh-audit/mesh-audit/internal/resource/edits"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
@@ -214,7 +215,7 @@ func (v *verifier) compare(ctx context.Context, state *snapshot.Snapshot, isFina
 		seen = new(*v.Traffic)
 		seen.Attribute(v.base.Mesh(), head.Mesh())
 	}
-	compared := diff.Compare(v.base.Audit, head.Audit, diff.Options{Fold: true})
+	compared := diff.Compare(v.base.Audit, head.Audit, diff.Options{Fold: true, OmitPushes: !edits.NoShortcuts})
 	_, err = change.Analyze(ctx, change.SideOf(v.base, ""), change.SideOf(head, ""), compared, change.Options{Traffic: seen})
 	if err != nil {
 		return nil, err
