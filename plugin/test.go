@@ -145,7 +145,7 @@ func (f *testFlags) run(ctx context.Context, g *global, files []string) error {
 	bar := g.newProgress()
 	for i := range list {
 		bar.printf("running tests: %d of %d", i, len(list))
-		test, err := followTest(ctx, g, m, followed, &list[i])
+		test, err := f.followTest(ctx, g, m, followed, &list[i])
 		if err != nil {
 			bar.done()
 			return err
@@ -218,7 +218,9 @@ func readCalls(paths []string) (out []expect.Call, err error) {
 }
 
 // followTest follows one call. An error is one of its file, or of the model.
-func followTest(ctx context.Context, g *global, m *audit.Mesh, followed *explain.Calls, c *expect.Call) (test result.CallTest, err error) {
+func (f *testFlags) followTest(ctx context.Context, g *global, m *audit.Mesh, followed *explain.Calls,
+	c *expect.Call,
+) (test result.CallTest, err error) {
 	callers, err := testClients(g, m, c)
 	if _, invalid := errors.AsType[invalidNameError](err); invalid {
 		return test, usageError("%s: from: %w", c.Source.String(), err)
@@ -237,49 +239,85 @@ func followTest(ctx context.Context, g *global, m *audit.Mesh, followed *explain
 		return test, usageError("%s: the test's \"call\" value %q is not a URL, HOST or HOST:PORT", c.Source.String(), c.Call)
 	}
 	asked.question.NoFix = true
-	test = expect.NoCaller(c, "only gateways match "+c.From+", and none of them routes this request")
-	first := true
+	var worst *testResult
 	for _, p := range callers {
 		results, err := resultsFrom(ctx, followed, c, &p, asked.question)
 		if err != nil {
 			return test, unreadError(err)
 		}
 		for _, one := range results {
-			if !first && !one.WorseThan(&test) {
+			if worst != nil && !one.WorseThan(&worst.CallTest) {
 				continue
 			}
-			if test, first = one, false; len(callers) > 1 && !one.Passed {
-				test.Have += ", from " + workloadOf(&p)
+			worst = &one
+			if len(callers) > 1 && !one.Passed {
+				worst.Have += ", from " + workloadOf(&p)
 			}
 		}
 	}
-	return test, nil
+	if worst == nil {
+		return expect.NoCaller(c, "only gateways match "+c.From+", and none of them routes this request"), nil
+	}
+	printsCauses := !worst.Passed || f.output == "json" || f.output == "yaml"
+	if printsCauses {
+		answer, err := worst.answer.WithCauses()
+		if err != nil {
+			return test, unreadError(err)
+		}
+		worst.Because = expect.Judge(c, answer.Explanation).Because
+	}
+	return worst.CallTest, nil
+}
+
+// testResult is the verdict for one request. Its causes can be missing, because they need a prediction for each client.
+type testResult struct {
+	result.CallTest
+	answer *explain.Answer
+}
+
+// checkAnswer compares an answer from Calls.Outcome with the expectation of a test.
+func checkAnswer(c *expect.Call, answer *explain.Answer) (one testResult, err error) {
+	if expect.NeedsCauses(c, answer.Explanation) {
+		answer, err = answer.WithCauses()
+		if err != nil {
+			return one, err
+		}
+	}
+	return testResult{expect.Judge(c, answer.Explanation), answer}, nil
 }
 
 // resultsFrom checks a test for one client. It returns nothing for a gateway that does not lead to the tested service.
-func resultsFrom(ctx context.Context, followed *explain.Calls, c *expect.Call, p *result.Proxy,
-	q explain.Question,
-) ([]result.CallTest, error) {
-	answer, err := followed.Explain(p.Namespace, p.QualifiedName(), q)
+func resultsFrom(ctx context.Context, followed *explain.Calls, c *expect.Call, p *result.Proxy, q explain.Question) ([]testResult, error) {
+	answer, err := followed.Outcome(p.Namespace, p.QualifiedName(), q)
 	if err != nil {
 		return nil, err
 	}
-	var results []result.CallTest
+	var results []testResult
 	if expect.Applies(c, answer.Explanation) {
-		results = append(results, expect.Judge(c, answer.Explanation))
+		one, err := checkAnswer(c, answer)
+		if err != nil {
+			return nil, err
+		}
+		results = append(results, one)
 	}
 	if !c.ChecksExposure(p) {
 		return results, nil
 	}
 	// A test with exceptions is about who gets through. One without can be about a request that lacks credentials.
 	exposed, err := followed.ViaGateway(ctx, p.Namespace, p.QualifiedName(), q, len(c.Except) > 0)
+	if err != nil {
+		return nil, err
+	}
 	for _, public := range exposed {
-		one := expect.Judge(c, public.Explanation)
+		one, err := checkAnswer(c, public)
+		if err != nil {
+			return nil, err
+		}
 		url := explain.Target{Scheme: public.Call.Protocol, Host: public.Call.Host, Port: public.Call.Port, Path: public.Call.Path}
 		one.Have += ", for " + url.String()
 		results = append(results, one)
 	}
-	return results, err
+	return results, nil
 }
 
 // firstOfEach keeps one replica of each workload: it stands for all.

@@ -175,14 +175,18 @@ func (f *testFlags) callsTo(followed *explain.Calls, callers []result.Proxy, tar
 			return nil
 		}
 		asked[key] = true
-		answer, err := followed.Explain(p.Namespace, p.QualifiedName(), q)
+		answer, err := followed.Outcome(p.Namespace, p.QualifiedName(), q)
 		if err != nil {
 			return err
 		}
 		call := recorded(workloadOf(p), &q, answer.Explanation)
+		one, err := checkAnswer(&call, answer)
+		if err != nil {
+			return err
+		}
 		judged := answer.Outcome.Judged
 		list = append(list, written{
-			call, q, judged, expect.Judge(&call, answer.Explanation).Passed, answer.Outcome.Works,
+			call, q, judged, one.Passed, answer.Outcome.Works,
 			judged && (call.Expect.PassedOn || call.Expect.Unreached || answer.Unknown),
 		})
 		return nil

@@ -8,7 +8,16 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
 
+// NeedsCauses reports whether the verdict of Judge depends on the causes of an explanation, and not only on its outcomes.
+func NeedsCauses(c *Call, e *result.Explanation) bool {
+	readsCauses := func(o result.Other) bool { // in isDenial
+		return !o.Works && (o.Reason == dataplane.DirectResponse || o.Reason == dataplane.NoCluster)
+	}
+	return c.Expect.Refused && (readsCauses(result.Other{Outcome: e.Outcome}) || slices.ContainsFunc(e.Others, readsCauses))
+}
+
 // isDenial reports whether the configuration rejects a request on purpose. After any other failure is repaired, the request works.
+// NeedsCauses must list each reason for which it reads the causes.
 func isDenial(o *result.Other) bool {
 	if have := EndingOf(&o.Outcome); o.Works || have.Unreached || len(have.AnsweredBy) > 0 {
 		return false

@@ -53,6 +53,8 @@ type Question struct {
 type Answer struct {
 	*result.Explanation
 	Fixed []*snapshot.Snapshot // for each of Explanation.Fix
+
+	explain func() (*Answer, error) // set if the causes are omitted; see WithCauses
 }
 
 // Call explains a call from the proxy of a pod. An error means that the proxy is not
@@ -64,10 +66,8 @@ func Call(m *mesh.Mesh, namespace, pod string, q Question) (*Answer, error) {
 
 func (x *explainer) call(q Question, secrets *missingSecrets) (*Answer, error) {
 	x.target = q.Target
-	if svc := x.serviceCalled(); svc != nil && x.caller.Kind == mesh.RouterProxy && q.Scheme == "" && len(svc.Ports) > 0 {
-		// No client calls a gateway by the name of a service of the mesh: the
-		// question is whether the gateway can lead there.
-		e, err := x.resource(envoy.OutboundCluster(cmp.Or(q.Port, svc.Ports[0].Number), "", svc.Host))
+	if cluster := x.clusterInQuestion(); cluster != "" {
+		e, err := x.resource(cluster)
 		return &Answer{Explanation: e}, err
 	}
 	if _, err := x.ways.Engine(x.caller); err != nil { // the causes need it, and the trace reuses it
@@ -99,11 +99,22 @@ func (x *explainer) call(q Question, secrets *missingSecrets) (*Answer, error) {
 	return out, nil
 }
 
-// Calls explains many calls on one mesh: what a proxy is sent is predicted once.
+// clusterInQuestion returns the target's cluster if a gateway is asked about a service without a scheme, and otherwise "".
+// No client calls a gateway by the name of a service, so the question is whether the gateway can route to it.
+func (x *explainer) clusterInQuestion() string {
+	svc := x.serviceCalled()
+	if svc == nil || x.caller.Kind != mesh.RouterProxy || x.target.Scheme != "" || len(svc.Ports) == 0 {
+		return ""
+	}
+	return envoy.OutboundCluster(cmp.Or(x.target.Port, svc.Ports[0].Number), "", svc.Host)
+}
+
+// Calls explains many calls on one mesh, and reuses predictions between them.
 type Calls struct {
-	mesh    *mesh.Mesh
-	ways    *follow.Follower
-	secrets *missingSecrets // set on first use
+	mesh       *mesh.Mesh
+	ways       *follow.Follower // has the configurations that proxies share
+	explaining *follow.Follower // has the complete predictions of the latest proxies; set on first use
+	secrets    *missingSecrets  // set on first use
 
 	dependencies *dependency.Index            // set on first use
 	routed       map[string]requestsByBackend // by gateway
@@ -123,18 +134,34 @@ func (c *Calls) dependencyIndex() *dependency.Index {
 
 // Explain is the function Call.
 func (c *Calls) Explain(namespace, pod string, q Question) (*Answer, error) {
-	x, err := explainerWith(c.mesh, c.ways, namespace, pod)
+	c.explaining = c.withinLimit(c.explaining)
+	x, err := explainerWith(c.mesh, c.explaining, namespace, pod)
 	if err != nil {
 		return nil, err
 	}
 	x.dependencies = c.dependencyIndex
+	return x.call(q, c.secretsFor(q))
+}
+
+// maxKeptWork limits the complete predictions of a Follower to about 250 MB: 50 of them with 120 nodes, and fewer in a larger mesh.
+const maxKeptWork = 10_000_000
+
+// withinLimit returns a Follower, or a new one if it is nil or keeps too many predictions.
+func (c *Calls) withinLimit(ways *follow.Follower) *follow.Follower {
+	if ways == nil || ways.Work() > maxKeptWork {
+		return follow.New(c.mesh)
+	}
+	return ways
+}
+
+func (c *Calls) secretsFor(q Question) *missingSecrets {
 	if q.AssumeSecrets {
-		return x.call(q, &missingSecrets{})
+		return &missingSecrets{}
 	}
 	if c.secrets == nil {
 		c.secrets = findMissingSecrets(c.mesh)
 	}
-	return x.call(q, c.secrets)
+	return c.secrets
 }
 
 func newExplainer(m *mesh.Mesh, namespace, pod string) (*explainer, error) {

@@ -18,7 +18,7 @@ import (
 // ViaGateway returns the answers for the requests of external clients that a gateway delivers to the service in a question,
 // under whichever public host. If the question has a path other than /, the service must receive that path.
 // With anyCredentials, the clients also have the tokens, headers and addresses that routes and policies require.
-// It stops at the first request that is known to work.
+// It stops at the first request that is known to work. The answers come from Outcome.
 func (c *Calls) ViaGateway(ctx context.Context, namespace, pod string, q Question, anyCredentials bool) (answers []*Answer, err error) {
 	x, err := explainerWith(c.mesh, c.ways, namespace, pod)
 	if err != nil {
@@ -46,7 +46,7 @@ func (c *Calls) ViaGateway(ctx context.Context, namespace, pod string, q Questio
 				continue
 			}
 			seen[key] = true
-			answer, err := c.Explain(namespace, pod, public)
+			answer, err := c.Outcome(namespace, pod, public)
 			if err != nil {
 				return nil, err
 			}

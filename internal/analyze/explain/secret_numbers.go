@@ -7,12 +7,18 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
 
 // routeRule matches the part of a field's path that identifies one rule of a route.
 var routeRule = regexp.MustCompile(`^spec\.(http|tcp|tls|rules)\[\d+\]`)
+
+// hasSecretNumbers reports whether hideSecretNumbers, which reads the causes, can change an outcome.
+func hasSecretNumbers(m *mesh.Mesh) bool {
+	return slices.ContainsFunc(m.Snapshot.AllGaps(), func(gap result.Gap) bool { return gap.Code == effect.SecretNumberCode })
+}
 
 // hideSecretNumbers removes the results that would state a placeholder number as a fact, and lists the unknown fields instead.
 func (x *explainer) hideSecretNumbers(e *result.Explanation) {
