@@ -15,7 +15,7 @@ type Options struct {
 	BaseLabel, HeadLabel string
 	// Fold records everything that a changed Sidecar removes or adds as one change. See result.FoldedChanges.
 	Fold bool
-	// OmitPushes omits the push cost. With 360 nodes, that saves a quarter of the CPU time of suggest --ambient.
+	// OmitPushes omits the push cost. With 360 nodes, that saves 8% of the CPU time of suggest --ambient.
 	OmitPushes bool
 	// The snapshots show how a Pod changes, which decides its push. Without them, each change is priced as a new label.
 	BaseSnapshot, HeadSnapshot *snapshot.Snapshot
