@@ -14,9 +14,17 @@ type ambientKey [4]listID
 
 // ambientChanges are the changed WDS and WADS resources. istiod pushes only those (ZT-6).
 type ambientChanges struct {
-	found   []*found
-	byInput map[string]deliveries
-	all     deliveries
+	found     []*found
+	addresses []*result.Resource // all WDS resources of the head
+	byInput   map[string]deliveries
+	all       deliveries
+}
+
+func (a *ambientChanges) add(pushed deliveries, inputs []string) {
+	a.all.with(pushed)
+	for _, input := range inputs {
+		a.byInput[input] = deliveries{}.with(a.byInput[input]).with(pushed)
+	}
 }
 
 // ambientChangesOf compares each distinct pair of lists once.
@@ -28,7 +36,7 @@ func (c *comparer) ambientChangesOf(p *pair) *ambientChanges {
 		return known
 	}
 	x := &pairView{base: groupView{scope: base}, head: groupView{scope: head}}
-	out := &ambientChanges{byInput: map[string]deliveries{}, all: deliveries{}}
+	out := &ambientChanges{addresses: is.WDS, byInput: map[string]deliveries{}, all: deliveries{}}
 	out.found = append(withoutRenamedWorkloads(c.list("wds", was.WDS, is.WDS)), c.list("wads", was.WADS, is.WADS)...)
 	c.explain(x, out.found)
 	for _, f := range out.found {
@@ -36,10 +44,7 @@ func (c *comparer) ambientChangesOf(p *pair) *ambientChanges {
 		if f.head != nil {
 			pushed[f.Type] = delivery{true, f.head.Bytes}
 		}
-		out.all.with(pushed)
-		for _, input := range f.Inputs {
-			out.byInput[input] = deliveries{}.with(out.byInput[input]).with(pushed)
-		}
+		out.add(pushed, f.Inputs)
 	}
 	c.ambient[key] = out
 	return out

@@ -117,7 +117,7 @@ func (c *comparer) pushPair(p *pair, events []*event, allUpdates ambientUpdate) 
 // isOwnPush reports whether an event is about a pod of the pair, and makes istiod send its proxy a full push.
 func (c *comparer) isOwnPush(p *pair, e *event) bool {
 	isOwnPod := e.pod != nil && e.object.namespace == p.head.Namespace && slices.Contains(p.names, e.object.name)
-	return isOwnPod && e.pod.pushesOwnProxy(c.rulesOf(p))
+	return isOwnPod && c.rulesOf(p).reads(e) && e.pod.pushesOwnProxy(c.rulesOf(p))
 }
 
 func (c *comparer) fullPush(p *pair) deliveries {

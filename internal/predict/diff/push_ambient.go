@@ -7,6 +7,7 @@ import (
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/predict/xds/wds"
 	"github.com/mesh-audit/mesh-audit/internal/results/xdslist"
 )
 
@@ -36,10 +37,11 @@ func (u *ambientUpdate) add(f *found, named []object) {
 	}
 }
 
-// ambientUpdates returns the update for each input, and for all of them together.
+// ambientUpdates returns the update for each input, and for all of them together. It also completes the ambientChanges, so call it once.
 func (c *comparer) ambientUpdates() (byInput map[string]ambientUpdate, all ambientUpdate) {
 	byInput = map[string]ambientUpdate{}
 	seen := map[*ambientChanges]bool{}
+	changedServices := map[string][]string{}
 	for i := range c.pairs {
 		changes := c.ambientChangesOf(&c.pairs[i])
 		if seen[changes] {
@@ -47,6 +49,10 @@ func (c *comparer) ambientUpdates() (byInput map[string]ambientUpdate, all ambie
 		}
 		seen[changes] = true
 		for _, f := range changes.found {
+			isService := f.Type == "wds" && strings.Count(f.Resource, "/") == 1
+			if isService && f.head != nil {
+				changedServices[f.Resource] = f.Inputs
+			}
 			named := c.reasonEvidence(nil, f) // the first object defines the resource
 			if len(named) == 0 {
 				continue
@@ -62,7 +68,38 @@ func (c *comparer) ambientUpdates() (byInput map[string]ambientUpdate, all ambie
 			}
 		}
 	}
+	for changes := range seen {
+		changes.addWorkloadsOf(changedServices)
+	}
 	return byInput, all
+}
+
+// addWorkloadsOf adds the unchanged workloads that istiod resends with a service (Istio pilot/pkg/serviceregistry/ambient, index.Lookup).
+// services has the inputs that change each service, by "namespace/host". A saved report does not link workloads to services.
+func (a *ambientChanges) addWorkloadsOf(services map[string][]string) {
+	if len(services) == 0 {
+		return
+	}
+	isChanged := map[*result.Resource]bool{}
+	for _, f := range a.found {
+		isChanged[f.head] = true
+	}
+	for _, r := range a.addresses {
+		workload, isWorkload := r.Message.(*wds.Workload)
+		if !isWorkload || isChanged[r] {
+			continue
+		}
+		var causes []string
+		isResent := false
+		for _, served := range workload.Services {
+			inputs, found := services[served.Service.Namespace+"/"+served.Service.Hostname]
+			causes = append(causes, inputs...)
+			isResent = isResent || found
+		}
+		if isResent {
+			a.add(deliveries{"wds": {true, r.Bytes}}, distinct(causes))
+		}
+	}
 }
 
 // namespaceOfPolicy reads the name of a WADS resource.

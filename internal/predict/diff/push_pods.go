@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
@@ -62,7 +64,7 @@ func (c *comparer) podEvent(e *event, in *result.Input) string {
 	e.pod = c.podUpdateOf(e.object)
 	words := c.endpointsEvent(e, in)
 	if !c.everyIstiod(func(rules pushRules) bool { return !e.pod.resendsEndpoints(rules) }) {
-		e.hosts = distinct(append(e.hosts, c.selectingHosts(e)...))
+		e.hosts = c.withSelectingServices(e)
 	}
 	if c.everyIstiod(func(rules pushRules) bool { return !e.pod.pushesOwnProxy(rules) }) {
 		return words
@@ -70,17 +72,24 @@ func (c *comparer) podEvent(e *event, in *result.Input) string {
 	return pushPod
 }
 
-// selectingHosts returns the Services that select the pod of an event after the change.
-func (c *comparer) selectingHosts(e *event) (hosts []string) {
+// withSelectingServices returns the hosts of an event, with the Services that select its pod after the change.
+// A Service that no longer selects the pod is pushed only for a change of its EndpointSlices.
+func (c *comparer) withSelectingServices(e *event) []string {
 	if e.pod.is == nil {
-		return c.podServices(e.object)
+		return distinct(append(c.podServices(e.object), e.hosts...))
 	}
+	hosts := sets.New(e.hosts...)
 	services := c.head.snapshot.In(e.object.cluster).Services
 	for i := range services {
 		svc := &services[i]
-		if svc.Namespace == e.object.namespace && snapshot.Selects(svc.Spec.Selector, e.pod.is.Labels) {
-			hosts = append(hosts, c.hostsFor(object{"Service", svc.Namespace, svc.Name, e.object.cluster})...)
+		service := object{"Service", svc.Namespace, svc.Name, e.object.cluster}
+		switch {
+		case svc.Namespace != e.object.namespace:
+		case snapshot.Selects(svc.Spec.Selector, e.pod.is.Labels):
+			hosts.Insert(c.hostsFor(service)...)
+		case snapshot.Selects(svc.Spec.Selector, e.pod.was.Labels) && !c.inputs.completed[service]:
+			hosts.Delete(c.hostsFor(service)...)
 		}
 	}
-	return hosts
+	return sets.List(hosts)
 }
