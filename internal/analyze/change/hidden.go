@@ -13,7 +13,7 @@ func (c *classifier) checkNewFault(v *verdict) {
 	if v.category == broken && v.replacement == nil {
 		v.secondFault = dataplane.SecondFault(c.Networks[reach.Base], v.Before.Worst, c.Networks[reach.Head], v.After.Worst)
 	}
-	if v.NewFault == nil || v.category == broken || v.replacement != nil || v.reachesAddedGateway() {
+	if v.NewFault == nil || v.category == broken || v.replacement != nil || v.reachesAddedGateway() || v.missesAssumedGateway() {
 		return
 	}
 	before, after := describeOutcome(&v.Before), describeOutcome(&v.After)

@@ -68,3 +68,9 @@ func (v *verdict) reachesAddedGateway() bool {
 	hadNoPods := reason == dataplane.NoHealthyUpstream || reason == dataplane.NoEndpoints
 	return hadNoPods && v.Destination.Service != "" && v.Client.Kind != reach.GatewayClient && v.After.Worst.Last().Flow.At.IsGateway()
 }
+
+// missesAssumedGateway reports a request for which an assumed gateway has no route in either mesh. Another gateway might serve it.
+func (v *verdict) missesAssumedGateway() bool {
+	pod := v.Client.Pods[reach.Head]
+	return pod.IsGateway() && pod.Placeholder() && v.Before.Worst.Backend().Host == "" && v.losesGatewayRoute()
+}

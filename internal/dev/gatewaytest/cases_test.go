@@ -65,6 +65,7 @@ func TestRule(t *testing.T) {
 	metrics := "{ports: [{port: 9090}]}"
 	byPath := "rules: [{to: [{operation: {paths: [/public]}}]}, " +
 		"{from: [{source: {namespaces: [shop, edge]}}], to: [{operation: {paths: ['/*']}}]}]"
+	neighbor := strings.NewReplacer("public", "internal", "example.com", "example.org").Replace(publicGateway("80"))
 	tuned := publicGateway("80") + patch("resources: {limits: {memory: 2Gi}}")
 	generated := strings.Replace(meshtest.Object("Gateway", "mesh-edge/other", "gatewayClassName: istio",
 		"listeners: [{name: http, port: 80, protocol: HTTP}]"), "networking.istio.io", "gateway.networking.k8s.io", 1)
@@ -109,6 +110,8 @@ func TestRule(t *testing.T) {
 		{"port of a hidden Service", web + publicGateway("80"), web + publicGateway("8000"), incomplete, "from port 80 to 8000"},
 		{"port of a known Service", web + publicGateway("80") + balancer("nlb", "port: 80"),
 			web + publicGateway("8080") + balancer("nlb", "port: 80"), fails, "web.example.com"},
+		{"committed Gateway beside another", web + neighbor, web + neighbor + strings.Replace(publicGateway("80"), "*.", "www.", 1),
+			incomplete, "does not serve every host"},
 		{"committed DaemonSet", web + publicGateway("80"), web + publicGateway("80") + daemons, passes, ""},
 		{"committed pods that a route excludes", exported("web", "outer") + publicGateway("80"),
 			exported("web", "outer") + publicGateway("80") + pods, incomplete, "added gateway pods"},

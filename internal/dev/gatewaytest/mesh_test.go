@@ -210,7 +210,7 @@ func drawMesh(d dice) *mesh {
 	if isIstio && d.chance(15) {
 		installed := drawPods(d, "office-gateway")
 		installed.isInstalled = true
-		m.addGateway(d, "office", installed, true)
+		m.addGateway(d, "office", installed, true).namespace = "office"
 	}
 	if d.chance(60) {
 		public.servers = []server{{"HTTP", "*.example.com"}, {"HTTPS", "*.example.com"}}

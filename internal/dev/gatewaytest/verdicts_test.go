@@ -5,6 +5,7 @@
 //
 //   - The hidden part is the same in both revisions, and is never the only reason why a new or edited route fails.
 //   - Hidden pods do not run in an application's namespace. No Gateway has the name of another, or a misspelling of it.
+//   - No hidden Gateway shares its namespace with a Gateway in the repository. It would count as absent.
 //   - No edit names the same wrong gateway as a broken route.
 package gatewaytest
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io/fs"
+	"maps"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/internal/load"
@@ -40,14 +41,17 @@ func (c *comparison) reread(ctx context.Context, r *reading, tree fs.FS) (*readi
 	return c.readTree(ctx, &reading{label: r.label, tree: tree, revision: r.revision, submodules: r.submodules})
 }
 
-// fileWithoutGatewayPods returns the file of one Gateway whose pods count as absent, in the head or before its deletion.
+// fileWithoutGatewayPods returns the file of one Gateway whose pods count as absent, unless the change corrects its selector.
 func fileWithoutGatewayPods(base, head *snapshot.Snapshot) []string {
 	if base == nil || head == nil {
 		return nil
 	}
 	for _, side := range []*snapshot.Snapshot{head, base} {
 		for i := range side.Gateways {
-			if g := &side.Gateways[i]; (side == head || !head.Has(g.Key())) && inventory.LacksGatewayPods(side, g.Ref()) {
+			g := &side.Gateways[i]
+			now := snapshot.Find(head.Gateways, g.Key())
+			isCorrected := now != nil && !maps.Equal(now.Spec.GetSelector(), g.Spec.GetSelector())
+			if !isCorrected && inventory.LacksGatewayPods(side, g.Ref()) {
 				return []string{g.Source.File}
 			}
 		}

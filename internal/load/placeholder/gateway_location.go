@@ -30,11 +30,18 @@ func (p *gatewayPlan) locate(x *index, g gateway, services []*corev1.Service) (w
 		known.namespace, known.labels = keyOf(patch.Obj).Namespace, union(known.labels, effect.PodTemplate(patch.Obj).Labels)
 	}
 	own := p.gatewaysSelecting(g, union(guess.labels, known.labels))
+	entrance := cmp.Or(g.service, p.entranceOf(x, own, role))
 	if w, found := p.committedPods(g, own, known); found {
+		if entrance.Namespace == w.namespace {
+			w.entrance = entrance.Name
+		}
 		return []gatewayWorkload{w}
 	}
 	name := guess.name
-	if entrance := p.entranceOf(x, own, role); entrance.Name != "" && (known.namespace == "" || known.namespace == entrance.Namespace) {
+	if known.namespace != "" && known.namespace != entrance.Namespace {
+		entrance = snapshot.Key{}
+	}
+	if entrance.Name != "" {
 		known.namespace, name = entrance.Namespace, entrance.Name
 	} else if len(services) > 0 && !p.needsService(g, known.labels, services) {
 		name = services[0].Name
@@ -58,7 +65,7 @@ func (p *gatewayPlan) locate(x *index, g gateway, services []*corev1.Service) (w
 		if p.base != p.head {
 			f.reportNeighbors(reading, pods, g.hasPrivateSelector())
 		}
-		workloads = append(workloads, gatewayWorkload{gatewayPods: pods, name: name})
+		workloads = append(workloads, gatewayWorkload{gatewayPods: pods, name: name, entrance: entrance.Name})
 	}
 	return workloads
 }

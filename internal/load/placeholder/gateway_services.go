@@ -79,7 +79,7 @@ func (p *gatewayPlan) expose(x *index, g gateway, w gatewayWorkload, services []
 	targets := standardTargets(ports, services)
 	p.followMovedServers(w.labels, ports, targets)
 	service := w.service(ports, targets)
-	service.Name = cmp.Or(g.service.Name, service.Name)
+	service.Name = cmp.Or(w.entrance, service.Name)
 	return append(objects, service)
 }
 
