@@ -112,7 +112,7 @@ func newCapacityCommand(g *global) *cobra.Command {
 	f.series.add(g, cmd, history.Names, "Exported time series of a past incident, as FILE or NAME=FILE (see above)")
 	f.calibration.add(cmd)
 	flags.StringVar(&f.failOn, "fail-on", "never",
-		"When to exit with code 1: tight (istiod uses over 85% of its memory), will-not-fit (istiod runs out of memory) or never")
+		"When to exit with code 1: tight (istiod might run out of memory), will-not-fit (istiod runs out of memory) or never")
 	flags.BoolVar(&f.all, "all", false, "Show the recommendations and inputs even if every scenario fits, and every limitation")
 	fixedCompletion(cmd, "fail-on", "tight", "will-not-fit", "never")
 	_ = cmd.MarkFlagFilename("on")

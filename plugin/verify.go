@@ -159,7 +159,7 @@ func (o *verifyOptions) run(ctx context.Context, g *global) error {
 		selection.Labels = func(l map[string]string) bool { return selector.Matches(labels.Set(l)) }
 	}
 	bar := g.newProgress()
-	a, err := audit.Run(in.Snapshot, audit.Options{Select: selection, Progress: func(done, total int) {
+	a, err := audit.Run(in.Snapshot, audit.Options{Select: selection, Messages: true, Progress: func(done, total int) {
 		bar.printf("computing configuration: %d of %d proxies", done, total)
 	}})
 	bar.done()

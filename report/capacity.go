@@ -136,12 +136,19 @@ func scenariosWith(cases []result.Case, verdict result.Verdict, whatIf bool) (la
 }
 
 // memoryShortage describes the scenarios that are tight or do not fit.
-func memoryShortage(verdict result.Verdict, labels []string) string {
-	problem := "runs out of memory"
-	if verdict == result.Tight {
-		problem = "uses over 85% of its memory"
+func memoryShortage(cases []result.Case, verdict result.Verdict, whatIf bool) string {
+	labels := scenariosWith(cases, verdict, whatIf)
+	scenarios := fmt.Sprintf("in %s (%s).", count(len(labels), "scenario", "scenarios"), strings.Join(labels, ", "))
+	isWithinError := func(c result.Case) bool {
+		return c.Verdict == verdict && c.Event == whatIf && float64(c.Peak) <= 0.85*float64(c.Memory)
 	}
-	return fmt.Sprintf("%s in %s (%s).", problem, count(len(labels), "scenario", "scenarios"), strings.Join(labels, ", "))
+	switch {
+	case verdict != result.Tight:
+		return "runs out of memory " + scenarios
+	case slices.ContainsFunc(cases, isWithinError):
+		return "might run out of memory " + scenarios + " Without measurements, the estimate needs a margin of 46%."
+	}
+	return "uses over 85% of its memory " + scenarios
 }
 
 func capacityHeadline(c *result.Istiod) part {
@@ -159,9 +166,9 @@ func capacityHeadline(c *result.Istiod) part {
 	case result.NothingToJudge:
 		p.style, p.label, text = textui.Warning, "NOT ANALYZED:", "has no sidecars or gateways in the input."
 	case result.WillNotFit:
-		p.style, p.label, text = textui.Error, "WILL NOT FIT:", memoryShortage(c.Verdict, worst)
+		p.style, p.label, text = textui.Error, "WILL NOT FIT:", memoryShortage(c.Cases, c.Verdict, whatIf)
 	case result.Tight:
-		p.style, p.label, text = textui.Warning, "TIGHT:", memoryShortage(c.Verdict, worst)
+		p.style, p.label, text = textui.Warning, "TIGHT:", memoryShortage(c.Cases, c.Verdict, whatIf)
 	case result.Fits:
 		p.style, p.label, text = textui.Success, "OK:", fmt.Sprintf("has enough memory in all %d scenarios.", len(worst))
 		if whatIf {
@@ -171,7 +178,7 @@ func capacityHeadline(c *result.Istiod) part {
 	p.texts = []string{name + " " + text}
 	for _, verdict := range []result.Verdict{result.WillNotFit, result.Tight} {
 		if today := scenariosWith(c.Cases, verdict, false); whatIf && len(today) > 0 {
-			p.texts = append(p.texts, "Without the what-if changes, istiod "+memoryShortage(verdict, today))
+			p.texts = append(p.texts, "Without the what-if changes, istiod "+memoryShortage(c.Cases, verdict, false))
 			break
 		}
 	}

@@ -285,6 +285,10 @@ func differenceRows(t *result.VerifiedType) [][]string {
 		for j := range d.Extra {
 			rows = append(rows, []string{t.Type, "part extra", d.Name, partText(&d.Extra[j])})
 		}
+		for _, s := range d.Settings {
+			text := fmt.Sprintf("%s: %s predicted, %s actual", s.Name, cmp.Or(s.Predicted, "none"), cmp.Or(s.Actual, "none"))
+			rows = append(rows, []string{t.Type, "value", d.Name, text})
+		}
 	}
 	for _, r := range t.Resized {
 		rows = append(rows, []string{t.Type, "bytes", r.Name, fmt.Sprintf("%d bytes predicted, %d bytes actual", r.Predicted, r.Actual)})

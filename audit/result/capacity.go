@@ -137,7 +137,7 @@ type Verdict string
 // The verdicts, the best first.
 const (
 	Fits       Verdict = "fits"
-	Tight      Verdict = "tight" // over 85 % of the memory, or held only by the garbage collector
+	Tight      Verdict = "tight" // over 68% of the memory, or over 85% with measurements
 	WillNotFit Verdict = "will not fit"
 
 	// Of an istiod alone, not of a case:

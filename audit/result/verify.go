@@ -91,6 +91,16 @@ type VerifiedParts struct {
 	Name    string `json:"name"`
 	Missing []Part `json:"missing,omitempty"` // predicted but absent
 	Extra   []Part `json:"extra,omitempty"`   // present but not predicted
+
+	// values that differ although the components match, such as a route's timeout
+	Settings []VerifiedSetting `json:"settings,omitempty"`
+}
+
+// VerifiedSetting is a value that differs from the prediction.
+type VerifiedSetting struct {
+	Name      string `json:"name"`      // for example, "timeout of route 1 in virtual host cart.shop.svc.cluster.local:80"
+	Predicted string `json:"predicted"` // empty if unset
+	Actual    string `json:"actual"`    // empty if unset
 }
 
 // VerifiedResized is a resource whose size differs from the prediction.

@@ -35,15 +35,36 @@ func TestLessMemoryRequiresAMeasurement(t *testing.T) {
 		"no metrics":        {nil, 16384},
 		"no memory metric":  {[]capacity.Scrape{{Connections: 10}}, 16384},
 		"outside the range": {[]capacity.Scrape{{Connections: 9501, Resident: 1 << 30}}, 16384},
-		// 1.3 times the higher of the predicted peak (130 MiB) and the measured one, in steps of 128 MiB.
+		// 1.46 times the higher of the predicted peak (130 MiB) and the measured one, in steps of 128 MiB.
 		"as predicted":      {[]capacity.Scrape{{Connections: 10, Resident: 110 << 20}}, 256},
 		"cached ConfigMaps": {[]capacity.Scrape{{Connections: 10, Resident: 313 << 20}}, 512},
-		"an earlier peak":   {[]capacity.Scrape{{Connections: 10, Resident: 110 << 20, Highest: 900 << 20}}, 1280},
+		"an earlier peak":   {[]capacity.Scrape{{Connections: 10, Resident: 110 << 20, Highest: 900 << 20}}, 1408},
 	} {
 		q := tenProxies(t, "1.31.0", "16Gi")
 		q.Scrapes = c.scrapes
 		if got := capacity.Estimate(q).Istiods[0].Enough; got.Limit>>20 != c.limitMiB || got.Unchanged != (c.limitMiB == 16384) {
 			t.Errorf("%s: got %+v, want a limit of %d MiB", name, got, c.limitMiB)
+		}
+	}
+}
+
+// The predicted peak is 130 MiB. That is 76% of 170 MiB, and 1.46 times the peak is 190 MiB.
+func TestUnmeasuredPeakNeedsAMargin(t *testing.T) {
+	measured := []capacity.Scrape{{Connections: 10, Resident: 110 << 20}}
+	for _, c := range []struct {
+		limit   string
+		scrapes []capacity.Scrape
+		want    result.Verdict
+	}{
+		{"170Mi", nil, result.Tight},
+		{"170Mi", []capacity.Scrape{{Connections: 10}}, result.Tight},
+		{"170Mi", measured, result.Fits},
+		{"200Mi", nil, result.Fits},
+	} {
+		q := tenProxies(t, "1.31.0", c.limit)
+		q.Scrapes = c.scrapes
+		if got := capacity.Estimate(q).Istiods[0].Cases[0].Verdict; got != c.want {
+			t.Errorf("%s with %v: got %s, want %s", c.limit, c.scrapes, got, c.want)
 		}
 	}
 }

@@ -214,7 +214,9 @@ func TestConnectionAge(t *testing.T) {
 // 300 × (0.27 + 0.00042 × 2009) + 2.9 × 25 × 4.42 MiB and 48 MB for TLS are 920 MiB.
 func TestVerdicts(t *testing.T) {
 	l := result.Load{Services: 2000, Endpoints: 6000, Connections: 300, Names: 300 * 2009, Bytes: 300 * 4_424_000}
-	for limit, want := range map[string]result.Verdict{"1200Mi": result.Fits, "1000Mi": result.Tight, "900Mi": result.WillNotFit, "500Mi": result.WillNotFit} {
+	for limit, want := range map[string]result.Verdict{
+		"1350Mi": result.Fits, "1330Mi": result.Tight, "1000Mi": result.Tight, "900Mi": result.WillNotFit, "500Mi": result.WillNotFit,
+	} {
 		c := estimate(t, fmt.Sprintf(istiodYAML, 1, "1", "0", "1.31.0", "", "memory: "+limit), "1.31.0", l, "").Cases[0]
 		if c.Verdict != want {
 			t.Errorf("%s: %s for a peak of %d MiB, want %s", limit, c.Verdict, c.Peak>>20, want)

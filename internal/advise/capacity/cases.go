@@ -2,6 +2,7 @@ package capacity
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
@@ -90,6 +91,15 @@ func (e *istiod) judge(m *moment) {
 // comfortable is the part of its memory that a pod should not pass.
 const comfortable = 0.85
 
+// fittingShare is the part of its memory that a pod's peak can reach and still fit. An unmeasured peak needs room for the model's error.
+func (e *istiod) fittingShare() float64 {
+	hasMemory := func(p result.ScrapedPod) bool { return p.Resident > 0 }
+	if e.Calibration != nil || slices.ContainsFunc(e.measuredPods(), hasMemory) {
+		return comfortable
+	}
+	return 1 / worstError
+}
+
 // add judges a case of a moment, in which the fullest pod has so many connections.
 func (e *istiod) add(m *moment, which, pods int, connections float64, text string) {
 	l := e.loadOf(&m.load, min(connections, float64(m.load.Connections)), &m.settings)
@@ -106,7 +116,7 @@ func (e *istiod) add(m *moment, which, pods int, connections float64, text strin
 	}
 	memory := float64(c.Memory)
 	switch {
-	case float64(c.Peak) <= comfortable*memory:
+	case float64(c.Peak) <= e.fittingShare()*memory:
 	case float64(c.Peak) <= memory:
 		c.Verdict = result.Tight
 	default:

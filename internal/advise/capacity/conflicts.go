@@ -99,7 +99,7 @@ func memoryBelowNeed(e *istiod) (*snapshot.Meta, problem, string) {
 	case asked.Value() > limit:
 		p.headline = fmt.Sprintf("memory limit %s is below the request of %s", e.pod.limits.Memory(), asked)
 		p.cause = "The API server rejects this Deployment. The Helm chart sets a memory request by default."
-	case limit < roundUp(e.highestPeak()/comfortable):
+	case limit < roundUp(e.highestPeak()/e.fittingShare()):
 		p = problem{fmt.Sprintf("memory limit of %d MiB is too low", limit/mebi),
 			fmt.Sprintf("Each istiod pod needs %d MiB of memory to handle every analyzed scenario.", e.Enough.Limit/mebi)}
 	}

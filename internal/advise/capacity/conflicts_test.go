@@ -91,7 +91,7 @@ func TestConflicts(t *testing.T) {
 		{"2500m", "cpu: 2", "cpu: 2500m", "", []string{"MA5005 cpu: 3"}},
 		{"less memory than is requested", "memory: 4Gi", "memory: 1Gi", "", []string{"MA5006 memory: 1024Mi"}},
 		// One pod with all connections: 126 + 0.0155 × 1000 + 300 × (0.27 + 0.00042 × 342) + 2.9 × 25 × 0.65
-		// MiB and 48 MB for TLS are 359 MiB, which are 85 % of 422.
+		// MiB and 48 MB for TLS are 359 MiB, which are 68% of 524.
 		{"less memory than is needed", "limits: {cpu: 2, memory: 4Gi}, requests: {memory: 2Gi}", "limits: {cpu: 2, memory: 300Mi}", "", []string{"MA5006 memory: 512Mi"}},
 		{"endless connections", ", --keepaliveMaxServerConnectionAge, 30m", "", "", []string{"MA5007 keepaliveMaxServerConnectionAge: 30m"}},
 		{"none may go", "minAvailable: 1", "minAvailable: 100%", "", []string{"MA5008 minAvailable: 1"}},

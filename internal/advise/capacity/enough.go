@@ -20,9 +20,8 @@ const step = 128 * mebi
 // mostPods bounds the pods that are advised.
 const mostPods = 100
 
-// worstError is the highest ratio of a measured peak to its prediction, in the meshes that the model was fitted to
-// (conformance/measurements.md).
-const worstError = 1.3
+// worstError is the highest ratio of a measured peak to its prediction, in production-like meshes (conformance/measurements.md).
+const worstError = 1.46
 
 func roundUp(bytes float64) int64 { return (int64(bytes) + step - 1) / step * step }
 

@@ -7,6 +7,7 @@ import (
 
 // TestLargeCluster checks the formulas against the table of the same name in conformance/measurements.md.
 func TestLargeCluster(t *testing.T) {
+	const fittedError = 1.3 // the model was fitted to these meshes
 	scoped := podLoad{services: 1000, endpoints: 10_000, injectedPods: 10_000, names: 33, bytes: 115_000, largestAssignment: 1600}
 	scoped.inFlight, scoped.tls = 25, true
 	unscoped, wide := scoped, scoped
@@ -24,7 +25,7 @@ func TestLargeCluster(t *testing.T) {
 		if names[i] == "Start-up" {
 			peak = l.startup() / mebi
 		}
-		if row[2] > worstError*peak || math.Round(peak) != row[3] || l.beyondMeasured() {
+		if row[2] > fittedError*peak || math.Round(peak) != row[3] || l.beyondMeasured() {
 			t.Errorf("%s %v: predicted a peak of %.0f MiB", names[i], row[1:], peak)
 		}
 		if row[4] > 0 && (math.Abs(live-row[4]) > 0.1*row[4] || math.Round(live) != row[5]) {

@@ -113,7 +113,7 @@ func TestQuota(t *testing.T) {
 	}
 }
 
-// TestHindered: one pod with 300 connections needs 512 MiB (TestConflicts), more than a node, a quota or a
+// TestHindered: one pod with 300 connections needs 640 MiB (1.46 times 359 MiB, rounded up), more than a node, a quota or a
 // LimitRange may have.
 func TestHindered(t *testing.T) {
 	for object, want := range map[string]string{
@@ -123,7 +123,7 @@ func TestHindered(t *testing.T) {
 		strings.TrimPrefix(fmt.Sprintf(node, "small", "", 2, "500Mi"), "\n---\n"):                                                                     "node small has less",
 	} {
 		i := estimate(t, fmt.Sprintf(istiodYAML, 1, "25%", "25%", "1.32.0", "", "cpu: 2, memory: 300Mi")+"---\n"+object, "1.32.0", weight, "")
-		if i.Enough.Limit>>20 != 512 || !strings.Contains(i.Enough.Hindered, want) || (want == "") != (i.Enough.Hindered == "") {
+		if i.Enough.Limit>>20 != 640 || !strings.Contains(i.Enough.Hindered, want) || (want == "") != (i.Enough.Hindered == "") {
 			t.Errorf("%s: %+v, want %q", object, i.Enough, want)
 		}
 	}
@@ -178,9 +178,9 @@ func TestVerdictOfTheEvent(t *testing.T) {
 		want          result.Verdict
 		worst         string // case
 	}{
-		{"700Mi", "connections=x2", result.Fits, ""},
+		{"800Mi", "connections=x2", result.Fits, ""},
 		{"500Mi", "connections=x2", result.WillNotFit, "pod lost in the event"},
-		{"500Mi", "", result.Fits, ""},
+		{"550Mi", "", result.Fits, ""},
 		{"64Mi", "memory-limit=700Mi", result.Fits, ""},
 		{"700Mi", "memory-limit=350Mi", result.WillNotFit, "pod lost in the event"},
 	} {

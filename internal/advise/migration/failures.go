@@ -233,7 +233,7 @@ const excludedPortsAnnotation = "traffic.sidecar.istio.io/excludeInboundPorts"
 
 func excludesPort(svc *service, port int) bool {
 	return slices.ContainsFunc(svc.backends, func(w *workload) bool {
-		excluded := strings.Fields(strings.ReplaceAll(w.pod.Annotations[excludedPortsAnnotation], ",", " "))
+		excluded := strings.Fields(strings.ReplaceAll(w.proxy.CaptureAnnotations()[excludedPortsAnnotation], ",", " "))
 		return slices.Contains(policycopy.ServicePorts(excluded, svc.tcpPorts(w)), strconv.Itoa(port))
 	})
 }

@@ -32,6 +32,7 @@ const (
 type emptyService struct {
 	*dataplane.Service
 	condition string
+	isScaled  bool // KEDA starts its workload
 }
 
 // emptyServices has such Services by host.
@@ -110,8 +111,8 @@ func (a *Analysis) addHiddenFailures(trial *reach.Comparison, findings []*findin
 		isWithdrawn := f.After.Reason == dataplane.NoServicePort || condition == onceRepaired && f.withdrawn
 		isCleanup := f.After.Reason == dataplane.NoSuchHost || isWithdrawn && !a.hasKnownClient(trial, f)
 		switch {
-		case !effect.IsLost(&f.CallChange) || condition == "" || isCleanup:
-		case !a.mayStillBeUsed(trial, f, empty[host].Service):
+		case !effect.IsLost(&f.CallChange) || condition == "" || isCleanup && !empty[host].isScaled:
+		case !a.mayStillBeUsed(trial, f, empty[host]):
 		case condition == onceRestored:
 			a.recordSecondFault(f)
 		case !known[f.destination()]:
@@ -123,9 +124,9 @@ func (a *Analysis) addHiddenFailures(trial *reach.Comparison, findings []*findin
 }
 
 // mayStillBeUsed reports whether a hidden failure matters. A Service without endpoints may be retired, so passthrough traffic
-// and the edits of other namespaces matter only to a client that is known to need it.
-func (a *Analysis) mayStillBeUsed(trial *reach.Comparison, f *finding, svc *dataplane.Service) bool {
-	return f.Fate == broken && a.mayAffect(svc.Namespace) || a.hasKnownClient(trial, f)
+// and the edits of other namespaces matter only to a client that is known to need it, or if KEDA starts its workload.
+func (a *Analysis) mayStillBeUsed(trial *reach.Comparison, f *finding, svc emptyService) bool {
+	return svc.isScaled || f.Fate == broken && a.mayAffect(svc.Namespace) || a.hasKnownClient(trial, f)
 }
 
 func (a *Analysis) hasKnownClient(trial *reach.Comparison, f *finding) bool {
@@ -187,11 +188,12 @@ func (a *Analysis) idleBackends(empty emptyServices) (idle []snapshot.Key) {
 		if inHead == nil || !isIdle(w) {
 			continue
 		}
+		isScaled := condition == onceScaledUp && a.networks[reach.Head].Mesh.Snapshot.ScalesFromZero(keyOf(w.Definition()))
 		for _, svc := range n.ServicesIn(w.Namespace) {
 			isEmpty := snapshot.Selects(svc.Spec.Selector, w.PodLabels) && len(n.Backends(svc)) == 0
-			if isEmpty && a.mayAffectRequestsTo(n, svc) {
+			if isEmpty && (isScaled && a.comparison.Searched() || a.mayAffectRequestsTo(n, svc)) {
 				idle = append(idle, keyOf(w.Definition()))
-				empty[n.Host(svc)] = emptyService{svc, condition}
+				empty[n.Host(svc)] = emptyService{Service: svc, condition: condition, isScaled: isScaled}
 			}
 		}
 	}

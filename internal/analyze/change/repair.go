@@ -40,12 +40,12 @@ func (a *Analysis) repairedServices(empty emptyServices) (repaired [2][]load.Obj
 		}
 		faults := serviceFaults{selector: len(selected) == 0, ports: unmatchedPorts(old, was)}
 		if object, changed := faults.repair(old, was, current); changed {
-			empty[base.Host(old)] = emptyService{old, onceRepaired}
+			empty[base.Host(old)] = emptyService{Service: old, condition: onceRepaired}
 			repaired[reach.Base] = append(repaired[reach.Base], object)
 			object, _ = faults.repair(current, is, current)
 			repaired[reach.Head] = append(repaired[reach.Head], object)
 		} else if object, changed = (serviceFaults{true, unmatchedPorts(current, is)}).repair(current, is, old); changed {
-			empty[base.Host(old)] = emptyService{old, onceRestored}
+			empty[base.Host(old)] = emptyService{Service: old, condition: onceRestored}
 			repaired[reach.Head] = append(repaired[reach.Head], object)
 		}
 	}

@@ -31,10 +31,21 @@ func (c *classifier) weighAssumptions(v *verdict) {
 	}
 	condition := c.unknownNewBackend(v)
 	if v.category == broken {
-		condition = cmp.Or(c.restsOnPlaceholder(v), c.routeInChart(v), c.movesBetweenGateways(v), c.dependsOnReading(v))
+		condition = cmp.Or(v.filteredScrape(), c.restsOnPlaceholder(v), c.routeInChart(v), c.movesBetweenGateways(v), c.dependsOnReading(v))
 	}
 	if condition.Text != "" {
 		v.setDoubtful(describeOutcome(&v.After), ", ", condition)
+	}
+}
+
+// filteredScrape covers a target that a monitor's relabelings might drop.
+func (v *verdict) filteredScrape() dataplane.Doubt {
+	if !v.Destination.Filtered {
+		return dataplane.Doubt{}
+	}
+	return dataplane.Doubt{
+		Text:     "unless the monitor's relabelings drop this target",
+		NextStep: "Allow the scrape, or check that Prometheus does not list this target",
 	}
 }
 

@@ -64,6 +64,8 @@ var rules = []func(*Comparison){
 	(*Comparison).checkPodSecurity,
 	(*Comparison).checkVirtualMachines,
 	(*Comparison).checkProxylessClients,
+	(*Comparison).checkReplicaAddresses,
+	(*Comparison).checkCaptureDefaults,
 	(*Comparison).checkOnlyAssumedProxies,
 }
 
@@ -91,6 +93,16 @@ func (c *Comparison) addWarning(object result.Ref, text string) {
 	if !slices.ContainsFunc(c.Diff.Warnings, isSame) {
 		c.Diff.Warnings = append(c.Diff.Warnings, result.Warning{Source: object.Source, Text: text})
 	}
+}
+
+func (c *Comparison) scoper(view *mesh.View) *scope.Scoper {
+	if c.scopers == nil {
+		c.scopers = map[*mesh.View]*scope.Scoper{}
+	}
+	if c.scopers[view] == nil {
+		c.scopers[view] = scope.NewScoper(view, scope.NewRecorder())
+	}
+	return c.scopers[view]
 }
 
 // workloadProxies yields one replica of each selected workload that has a proxy in both meshes.

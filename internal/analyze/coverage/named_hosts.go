@@ -41,7 +41,7 @@ func customResourcesOf(s *snapshot.Snapshot) (keys []snapshot.Key) {
 	return keys
 }
 
-// checkNamedPods reports a workload that names only pods which scaling a StatefulSet down removes.
+// checkNamedPods reports a variable or option that names only pods which scaling a StatefulSet down removes.
 // This is no definite failure, because an autoscaler or operator can override the number of replicas.
 func (c *Comparison) checkNamedPods() {
 	shrinks := func(w snapshot.Workload) bool {
@@ -57,7 +57,7 @@ func (c *Comparison) checkNamedPods() {
 	named := dependency.New(c.Head.Mesh, nil).Named()
 	for _, r := range named {
 		isAlternative := func(other dependency.Record) bool {
-			return other.Client == r.Client && other.Host == r.Host && resolves(c.Head, other)
+			return r.HasAlternative(other) && resolves(c.Head, other)
 		}
 		if r.Pod() != "" && resolves(c.Base, r) && !slices.ContainsFunc(named, isAlternative) && c.selectsClient(r) {
 			c.gaps.Add(effect.Bind(effect.Unknown("named-pod-removed", r.Source,

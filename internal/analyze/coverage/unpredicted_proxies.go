@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"sync"
 
 	"google.golang.org/protobuf/proto"
 	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
-	"github.com/mesh-audit/mesh-audit/internal/model/proxyless"
 	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
@@ -27,6 +27,7 @@ type appliedPolicy struct {
 // checkVirtualMachines reports each policy that starts, stops or changes at a virtual machine's sidecar.
 // A new machine had no requests to lose.
 func (c *Comparison) checkVirtualMachines() {
+	renamed := sync.OnceValue(c.clientsWithNewIdentity)
 	for name, cluster := range c.Head.Mesh.Snapshot.Clusters() {
 		earlier := map[snapshot.Key]*dataplane.VirtualMachine{}
 		for _, vm := range machinesOf(c.Base.Mesh.Snapshot.In(name)) {
@@ -35,6 +36,7 @@ func (c *Comparison) checkVirtualMachines() {
 		for _, vm := range machinesOf(cluster) {
 			if old := earlier[vm.Key()]; old != nil && mesh.HasSidecar(vm) {
 				c.checkVirtualMachine(old, vm)
+				c.checkMachineClients(vm, renamed())
 			}
 		}
 	}
@@ -129,23 +131,4 @@ func differingPolicies(before, after map[snapshot.Key]appliedPolicy) (refs []res
 		}
 	}
 	return refs
-}
-
-// checkProxylessClients names the limitation beside the first edit that can break a proxyless client but not a sidecar.
-// Such a client has no automatic mTLS and no passthrough (Istio pilot/pkg/networking/grpcgen).
-func (c *Comparison) checkProxylessClients() {
-	isProxyless := func(g result.Gap) bool { return g.Code == proxyless.GapCode }
-	if !slices.ContainsFunc(c.Head.Mesh.Gaps, isProxyless) {
-		return
-	}
-	addsFirstClient := !slices.ContainsFunc(c.Base.Mesh.Gaps, isProxyless)
-	for i := range c.edits {
-		ref := c.edits[i].Ref()
-		if addsFirstClient || slices.Contains([]string{"PeerAuthentication", "DestinationRule", "Sidecar"}, ref.Kind) {
-			c.gaps.Add(result.Gap{Kind: result.Assumed, Counted: true, Object: ref,
-				Text: "proxyless gRPC clients are checked as if they had a sidecar. They use mTLS only with an ISTIO_MUTUAL " +
-					"DestinationRule, and cannot reach a host that a Sidecar hides, so check their requests yourself"})
-			return
-		}
-	}
 }

@@ -22,7 +22,7 @@ import (
 type authorizationPolicy = snapshot.Config[*security.AuthorizationPolicy]
 
 // unknownPodCodes mark the gaps for an edited policy whose pods, or their ports, are not in the input.
-var unknownPodCodes = []result.GapCode{"policy-pods-missing", "policy-ports", "proxy-missing", machinePolicyCode}
+var unknownPodCodes = []result.GapCode{"policy-pods-missing", "policy-ports", "proxy-missing", machinePolicyCode, poolPolicyCode}
 
 // relaxWiderPolicies limits the gap for a policy edit that cannot deny a request to the checks of access.
 // The gap keeps its code and facts, on which acceptance files depend.
@@ -34,7 +34,7 @@ func (c *Comparison) relaxWiderPolicies() {
 		isEdited := slices.ContainsFunc(c.edits, func(edit result.Input) bool { return keyOf(edit.Ref()) == keyOf(gap.Object) })
 		if isCandidate && isEdited && c.onlyAllowsMore(keyOf(gap.Object), settingsAlter) {
 			gap.Blocks = result.BlocksAccess
-			if gap.Code != machinePolicyCode { // no input shows a machine's requests
+			if gap.Code != machinePolicyCode && gap.Code != poolPolicyCode { // no input shows those requests
 				*gap = effect.Problem("the edit can only allow more requests, but the input does not show which.").
 					Next(unseen.SupplyWorkloads).Describe(*gap)
 			}

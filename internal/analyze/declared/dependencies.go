@@ -98,7 +98,8 @@ func (c *checker) notImported(r dependency.Record, example dataplane.Request, in
 	unknown.Host = "unknown.example.invalid"
 	paths, err := c.Trace(unknown)
 	passes := func(p dataplane.Path) bool { return p.Outcome.Reason != dataplane.RegistryOnly }
-	if err != nil || slices.ContainsFunc(paths, passes) || client.Annotations["traffic.sidecar.istio.io/excludeOutboundIPRanges"] != "" {
+	excludesRanges := client.Proxy().CaptureAnnotations()["traffic.sidecar.istio.io/excludeOutboundIPRanges"] != ""
+	if err != nil || slices.ContainsFunc(paths, passes) || excludesRanges {
 		return nil
 	}
 	cause := result.Cause{Object: s.Sidecar.Ref(), Field: "spec.egress", Text: "the Sidecar does not import " + r.Host}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
@@ -118,9 +119,15 @@ func (c *checker) isUnproven(p *dataplane.Path) bool {
 		missingServer := last.At != nil && last.At.Placeholder() && !last.At.IsGateway()
 		return missingServer || len(p.DecidingFilters()) > 0 || c.dependsOnPodAddress(last)
 	case p.Outcome.Reason == dataplane.NoHealthyUpstream, p.Outcome.Reason == dataplane.NoEndpoints:
-		return c.mayGetEndpoints(c.Destination(p))
+		return !needsOriginalDestination(p.BackendService()) && c.mayGetEndpoints(c.Destination(p))
 	}
 	return false
+}
+
+// needsOriginalDestination reports whether a service, which can be nil, is a ServiceEntry that never has endpoints.
+// A gateway cannot reach it.
+func needsOriginalDestination(svc *mesh.Service) bool {
+	return svc != nil && !svc.Kubernetes && !svc.Entry.Placeholder() && svc.Resolution == mesh.Passthrough && len(svc.Selector) == 0
 }
 
 // mayBeInjected reports whether a pod is outside the mesh, and the labels of its namespace are unknown.

@@ -194,6 +194,7 @@ func (x *Index) recordsFor(r Record, a snapshot.Address) []Record {
 	}
 	r.Scheme, r.Port, r.Weak = a.Scheme, a.Port, r.Weak || a.Weak
 	r.urlScheme = a.URLScheme
+	r.firstPod = a.FirstPod
 	if !a.Weak {
 		r.Name = a.Host
 	}

@@ -147,6 +147,9 @@ func (x *explainer) answerOf(e *follow.End) result.Answer {
 			a.Service, a.Port, a.Subset, a.Endpoints = b.Host, b.Port, b.Subset, len(step.Envoy.Upstream.Endpoints)
 		}
 	}
+	if last := e.Path.Backend(); last.Host == a.Service && last.Subset == "" { // an ambient east-west gateway ignores the subset
+		a.Subset = ""
+	}
 	if hops := x.connections(e); len(hops) > 0 {
 		a.TLS = &hops[len(hops)-1].TLS
 	}

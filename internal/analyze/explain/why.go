@@ -3,6 +3,7 @@ package explain
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -35,6 +36,9 @@ func (x *explainer) redirection(r *follow.Round) []result.Cause {
 	case dataplane.ProxyUser(p) != "" && r.Call.Via == calls.Outbound:
 		c.Object, c.Field = x.ways.Network().PodOf(p).Definition("spec." + dataplane.ProxyUser(p))
 		c.Text = "the application runs as user or group 1337, like the proxy, so its requests bypass the sidecar"
+	case dataplane.OnlyDefaultsExclude(p, r.Call.Via, netip.AddrPortFrom(r.Call.Destination.Addr(), uint16(r.Port()))):
+		c.Object = p.View.Istiod.Ref()
+		c.Text = fmt.Sprintf("the installation's global.proxy values exclude this traffic on port %d from sidecar capture", r.Port())
 	default:
 		c.Object = x.causes.Owner(p.Pod)
 	}

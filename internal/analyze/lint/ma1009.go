@@ -89,7 +89,7 @@ func seemsUnusedByMesh(proxy *mesh.Proxy, t mesh.ServiceTarget) bool {
 // listsInboundPorts reports whether only listed ports are captured. Unlike an exclusion, that does not single out
 // the other ports, and so shows nothing about their clients.
 func listsInboundPorts(proxy *mesh.Proxy) bool {
-	ports, isSet := proxy.Pod.Annotations["traffic.sidecar.istio.io/includeInboundPorts"]
+	ports, isSet := proxy.CaptureAnnotations()["traffic.sidecar.istio.io/includeInboundPorts"]
 	return isSet && ports != "*"
 }
 
@@ -278,7 +278,7 @@ func (m *mismatch) finding(p *Pass) result.Finding {
 			f.Field = "spec.template.metadata.annotations"
 		}
 		isUsed := func(t mesh.ServiceTarget) bool {
-			return !dataplane.CapturesInbound(last.Proxy.Pod.Annotations, uint16(t.TargetPort)) && !seemsUnusedByMesh(last.Proxy, t)
+			return !dataplane.CapturesInbound(last.Proxy.CaptureAnnotations(), uint16(t.TargetPort)) && !seemsUnusedByMesh(last.Proxy, t)
 		}
 		if listsInboundPorts(last.Proxy) && !slices.ContainsFunc(last.Proxy.Targets, isUsed) {
 			f.Severity = result.SeverityWarning

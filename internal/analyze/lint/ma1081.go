@@ -21,6 +21,9 @@ var systemClientBlocked = &Rule{
 			if r.Source.System == dataplane.Istiod { // see MA1032
 				continue
 			}
+			if r.Filtered {
+				continue
+			}
 			// Many manifests have scrape annotations that nothing reads.
 			if r.Target != "" && r.Object.Kind != "PodMonitor" && r.Object.Kind != "ServiceMonitor" && r.Source.Namespace == "" {
 				continue

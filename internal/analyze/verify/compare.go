@@ -81,9 +81,10 @@ func compareType(xdsType string, predicted []*result.Resource, actual *Actual) r
 			continue
 		}
 		missing, extra := partsApart(r.Parts, real.Parts)
+		settings := settingsApart(r, real)
 		switch {
-		case len(missing)+len(extra) > 0:
-			c.Differing = append(c.Differing, result.VerifiedParts{Name: r.Name, Missing: missing, Extra: extra})
+		case len(missing)+len(extra)+len(settings) > 0:
+			c.Differing = append(c.Differing, result.VerifiedParts{Name: r.Name, Missing: missing, Extra: extra, Settings: settings})
 		case actual.Bytes && r.Bytes != real.Bytes:
 			c.Resized = append(c.Resized, result.VerifiedResized{Name: r.Name, ByteComparison: result.ByteComparison{
 				Predicted: r.Bytes, Actual: real.Bytes, Within: within(r.Bytes, real.Bytes),

@@ -132,6 +132,7 @@ func takeApart(xdsType, name string, message *anypb.Any) (*result.Resource, refe
 		if err = into(rc); err == nil {
 			own = rc.GetName
 			r.Parts = envoy.RouteParts(rc)
+			r.Message = rc
 		}
 	case "cds":
 		c := &clusterv3.Cluster{}

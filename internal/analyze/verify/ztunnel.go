@@ -3,19 +3,21 @@ package verify
 import (
 	"encoding/json"
 	"fmt"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/predict/xds/wds"
 )
 
 // addressTypeURL is ztunnel's WDS type. Envoy proxies subscribe to the workloads only.
 const addressTypeURL = "type.googleapis.com/istio.workload.Address"
 
-// addZtunnel reads the resource names in ztunnel's /config_dump (ztunnel src/state.rs).
+// addZtunnel reads the resource names and the policies' actions in ztunnel's /config_dump (ztunnel src/state.rs).
 func (d *Dump) addZtunnel(text []byte) error {
 	var dump struct {
 		Workloads []struct{ UID string }
 		Services  []struct{ Namespace, Hostname string }
-		Policies  []struct{ Namespace, Name string }
+		Policies  []struct{ Namespace, Name, Action string }
 	}
 	if err := json.Unmarshal(text, &dump); err != nil {
 		return fmt.Errorf("not a ztunnel config dump: %w", err)
@@ -29,7 +31,11 @@ func (d *Dump) addZtunnel(text []byte) error {
 		d.actual.add("wds", &result.Resource{Name: s.Namespace + "/" + s.Hostname})
 	}
 	for _, p := range dump.Policies {
-		d.actual.add("wads", &result.Resource{Name: p.Namespace + "/" + p.Name})
+		policy := &result.Resource{Name: p.Namespace + "/" + p.Name}
+		if p.Action != "" {
+			policy.Message = &wds.Authorization{Deny: strings.EqualFold(p.Action, "deny")}
+		}
+		d.actual.add("wads", policy)
 	}
 	return nil
 }

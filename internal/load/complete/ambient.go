@@ -148,7 +148,7 @@ func (c *completer) enroll(pod *corev1.Pod) {
 func (c *completer) missingZtunnel() *template {
 	isZtunnel := func(p item[*corev1.Pod]) bool {
 		proxy, _ := snapshot.FindProxyContainer(&p.obj.Spec)
-		return proxy != nil && slices.Contains(proxy.Args, result.Ztunnel)
+		return proxy != nil && slices.Contains(snapshot.ProxyArgs(proxy.Image, proxy.Args), result.Ztunnel)
 	}
 	if c.ambientPods == 0 && !c.around.NeedsZtunnel || c.around.HasZtunnel || slices.ContainsFunc(c.podItems, isZtunnel) {
 		return nil

@@ -18,6 +18,10 @@ func (c *comparison) alignWithEarlierRelease(base, head *Mesh) {
 	correctRolloutKinds(base, head)
 	alignIstiodVariables(base, head)
 	updatePatches(base, head)
+	if c.On == "" || c.Base == "" { // otherwise, both sides have the manifests
+		c.hideUnrecorded(base, head)
+		c.hideUnrecorded(head, base)
+	}
 	for _, pair := range [][2]*Mesh{{base, head}, {head, base}} {
 		stored, other := pair[0], pair[1]
 		if other.Snapshot == nil {

@@ -29,6 +29,8 @@ func Discover(ctx context.Context, r *load.Result, stored Resolved) error {
 		}
 	}
 	resolveEnvironment(r.Objects)
+	recordCaptureDefaults(r.Objects)
+	watchDefaultRevision(r)
 	return nil
 }
 
@@ -78,14 +80,15 @@ func takeReleases(r *load.Result, stored Resolved) []*installation {
 		}
 		in := &installation{source: rel.Object, origin: "the values of Istio's " + rel.Chart + " chart", stored: stored}
 		in.unmodeled = tree{}
+		version := in.resolve(rel.Version)
 		if !strings.HasSuffix(rel.Chart, "cni") && rel.Chart != "ztunnel" { // these often share a values file with istiod
-			in.unmodeled = injectorSettings(rel.Values)
+			in.readInjector(rel.Values, version)
 		}
 		if rel.Patches != "" {
 			in.unmodeled["post-render patches (to apply them, supply the Helm chart with --chart-dir)"] = rel.Patches
 		}
 		in.manifests, in.err = translate(&chart{
-			release: rel.Name, namespace: cmp.Or(rel.Namespace, systemNamespace), version: in.resolve(rel.Version), values: rel.Values,
+			release: rel.Name, namespace: cmp.Or(rel.Namespace, systemNamespace), version: version, values: rel.Values,
 		})
 		out = append(out, in)
 	}

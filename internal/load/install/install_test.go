@@ -105,7 +105,7 @@ func TestOnlyIstioChartsAreTranslated(t *testing.T) {
 
 func TestUntranslatedSettingsAreTracked(t *testing.T) {
 	for _, manifests := range []string{
-		operator + "spec: {values: {global: {proxy: {excludeIPRanges: 10.0.0.0/8}}}}",
+		operator + "spec: {values: {sidecarInjectorWebhook: {defaultTemplates: [custom]}}}",
 		operator + "spec: {components: {pilot: {k8s: {overlays: [{kind: Deployment, name: istiod}]}}}}",
 		operator + "spec: {}\n---\n" + sail + "spec: {}",
 	} {

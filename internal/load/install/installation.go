@@ -26,6 +26,7 @@ type installation struct {
 	stored      Resolved
 	manifests   []tree
 	unmodeled   tree // settings that can affect traffic but are not translated, by name
+	watched     []watchedSetting
 	err         error
 }
 
@@ -74,6 +75,9 @@ func (in *installation) addTo(ctx context.Context, r *load.Result, rendered []st
 	if len(in.unmodeled) > 0 {
 		names := slices.Sorted(maps.Keys(in.unmodeled))
 		in.untranslated(r, toYAML(in.unmodeled), "These installation settings are not modeled: "+strings.Join(names, ", ")+".")
+	}
+	for _, setting := range in.watched {
+		setting.addTo(r, in.source)
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ const istiodDefaults = `
  image: pilot, traceSampling: 1, keepaliveMaxServerConnectionAge: 30m, configMap: true, pdb: {minAvailable: 1},
  meshConfig: {enablePrometheusMerge: true}, telemetry: {enabled: true, v2: {enabled: true, prometheus: {enabled: true}}},
  global: {istioNamespace: istio-system, defaultPodDisruptionBudget: {enabled: true},
-  proxy: {clusterDomain: cluster.local, resources: {limits: {cpu: 2000m, memory: 1024Mi}}}}}
+  proxy: {clusterDomain: cluster.local, resources: {requests: {cpu: 100m, memory: 128Mi}, limits: {cpu: 2000m, memory: 1024Mi}}}}}
 `
 
 const istiodPorts = `
@@ -129,9 +129,13 @@ func (c *chart) configMaps(v tree) []tree {
 		}
 		out = append(out, c.manifest("v1", "ConfigMap", name, tree{revisionLabel: revisionOf(v)}, tree{"data": data}))
 	}
+	proxy := tree{"resources": subtree(v, "global.proxy.resources")}
+	for _, setting := range snapshot.CaptureDefaults {
+		set(proxy, setting.Value, get(v, "global.proxy."+setting.Value))
+	}
 	injector := tree{
 		"config": toYAML(tree{"policy": cmp.Or(text(v, "global.proxy.autoInject"), "enabled")}),
-		"values": toYAML(tree{"global": tree{"proxy": tree{"resources": subtree(v, "global.proxy.resources")}}}),
+		"values": toYAML(tree{"global": tree{"proxy": proxy}}),
 	}
 	out = append(out, c.manifest("v1", "ConfigMap", revisioned("istio-sidecar-injector", v), nil, tree{"data": injector}))
 	classes := subtree(v, "gatewayClasses")
@@ -185,26 +189,4 @@ func webhook(name, hook string, labels tree) tree {
 		"apiVersion": "admissionregistration.k8s.io/v1", "kind": "MutatingWebhookConfiguration",
 		"metadata": tree{"name": name, "labels": labels}, "webhooks": []any{tree{"name": hook}},
 	}
-}
-
-// injectorDefaults are the values that change sidecar injection in ways that the model does not predict.
-var injectorDefaults = map[string]string{
-	"global.proxy.includeIPRanges": "*", "global.proxy.excludeIPRanges": "",
-	"global.proxy.includeInboundPorts": "*", "global.proxy.excludeInboundPorts": "",
-	"global.proxy.includeOutboundPorts": "", "global.proxy.excludeOutboundPorts": "",
-	"sidecarInjectorWebhook.neverInjectSelector": "", "sidecarInjectorWebhook.alwaysInjectSelector": "",
-	"sidecarInjectorWebhook.rewriteAppHTTPProbe": "true",
-	"sidecarInjectorWebhook.injectedAnnotations": "", "sidecarInjectorWebhook.defaultTemplates": "",
-}
-
-// injectorSettings returns the values that differ from injectorDefaults, by path.
-func injectorSettings(values tree) tree {
-	out := tree{}
-	for path, standard := range injectorDefaults {
-		// An empty value turns off what a default of "*" or "true" turns on.
-		if (truthy(values, path) || standard != "" && get(values, path) != nil) && text(values, path) != standard {
-			out[path] = get(values, path)
-		}
-	}
-	return out
 }

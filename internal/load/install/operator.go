@@ -65,12 +65,14 @@ func (in *installation) fromOperator(spec tree, defaultTag string) error {
 	if pilot := merge(tree{"enabled": profile.pilot}, subtree(spec, "components.pilot")); truthy(pilot, "enabled") {
 		c := base
 		c.namespace = cmp.Or(text(pilot, "namespace"), namespace)
+		c.values = merge(values)
+		set(c.values, "global.proxy.resources", get(spec, "values.global.proxy.resources")) // with its nulls, which remove defaults
 		manifests, err := c.istiod()
 		if err != nil {
 			return err
 		}
 		annotateIstiod(manifests, tree{snapshot.IstioctlAnnotation: "true"})
-		in.unmodeled = injectorSettings(values)
+		in.readInjector(values, version)
 		in.addComponent("pilot", manifests, subtree(pilot, "k8s"))
 	}
 	if err := in.operatorNodeAgents(base, spec); err != nil {

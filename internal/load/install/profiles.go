@@ -14,6 +14,7 @@ var profiles = map[string]string{
 	"remote":  `istiodRemote: {enabled: true}`,
 	"demo": `
 pilot: {autoscaleEnabled: false, traceSampling: 100, resources: {requests: {cpu: 10m, memory: 100Mi}}}
+global: {proxy: {resources: {requests: {cpu: 10m, memory: 40Mi}}}}
 meshConfig:
   accessLogFile: /dev/stdout
   extensionProviders:

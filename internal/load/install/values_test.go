@@ -49,9 +49,10 @@ func TestChartNetworkPolicies(t *testing.T) {
 	}
 }
 
-func TestEmptyIncludeIPRangesIsTracked(t *testing.T) {
-	if r := discover(t, operator+`spec: {values: {global: {proxy: {includeIPRanges: ""}}}}`); len(r.Releases) != 1 {
-		t.Errorf("got releases %v", r.Releases)
+func TestEmptyIncludeIPRangesIsRecorded(t *testing.T) {
+	r := discover(t, operator+`spec: {values: {global: {proxy: {includeIPRanges: ""}}}}`)
+	if istiod := r.Snapshot().Istiods[0]; len(r.Releases) != 0 || !istiod.HasCaptureDefaults() {
+		t.Errorf("got releases %v and annotations %v", r.Releases, istiod.Annotations)
 	}
 }
 

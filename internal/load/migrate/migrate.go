@@ -12,6 +12,11 @@ import (
 
 // Snapshot derives what the given format did not store, and adds a gap for what cannot be derived.
 func Snapshot(s *snapshot.Snapshot, format byte) {
+	if format < 19 {
+		for _, cluster := range s.Clusters() {
+			addZtunnelArgs(cluster)
+		}
+	}
 	if format < 18 {
 		for _, cluster := range s.Clusters() {
 			markGuessedSidecars(cluster)
@@ -36,6 +41,21 @@ func Snapshot(s *snapshot.Snapshot, format byte) {
 	}
 	if format < 3 {
 		s.Gaps = append(s.Gaps, missingRoutes(s)...)
+	}
+}
+
+// addZtunnelArgs marks the ztunnels whose containers have no arguments.
+func addZtunnelArgs(s *snapshot.Snapshot) {
+	add := func(pod *snapshot.Pod) {
+		if pod != nil && pod.Proxy != nil {
+			pod.Proxy.Args = snapshot.ProxyArgs(pod.Proxy.Image, pod.Proxy.Args)
+		}
+	}
+	for i := range s.Pods {
+		add(&s.Pods[i])
+	}
+	for i := range s.Workloads {
+		add(s.Workloads[i].Template)
 	}
 }
 

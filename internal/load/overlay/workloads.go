@@ -35,14 +35,15 @@ func (l *laying) workloads() {
 			l.applyPod(obj)
 		case metav1.Object:
 			if template != nil && metav1.GetControllerOfNoCopy(obj) == nil {
-				l.applyWorkload(keyOf(o), template, replicas, minimum[keyOf(o)])
+				l.applyWorkload(o, template, replicas, minimum[keyOf(o)])
 			}
 		}
 	}
 }
 
 // applyWorkload sets replicas, which is nil for a DaemonSet, to the number of pods that the workload will have.
-func (l *laying) applyWorkload(k snapshot.Key, template *corev1.PodTemplateSpec, replicas **int32, minimum int) {
+func (l *laying) applyWorkload(o load.Object, template *corev1.PodTemplateSpec, replicas **int32, minimum int) {
+	k := keyOf(o)
 	before, newPods := l.workload(k), podLabels{k.Namespace, template.Labels}
 	if before != nil && before.Template != nil && before.Template.ServiceAccount != "" { // the API server fills in both fields
 		template.Spec.ServiceAccountName = cmp.Or(template.Spec.ServiceAccountName, template.Spec.DeprecatedServiceAccount)
@@ -67,7 +68,7 @@ func (l *laying) applyWorkload(k snapshot.Key, template *corev1.PodTemplateSpec,
 		*replicas = new(int32(want))
 	}
 	switch {
-	case l.restarts(before, template, have):
+	case l.restarts(before, template, have), changesServiceName(o, have):
 		l.left[k] = have
 		l.retirePods(k, have)
 		l.moved = append(l.moved, newPods)
@@ -115,6 +116,14 @@ func (l *laying) requestsRestart(before *snapshot.Workload, template *corev1.Pod
 		return before.Restarted != snapshot.RestartedIn(template)
 	}
 	return l.revisions.restarted[before.Key()]
+}
+
+// changesServiceName reports whether a StatefulSet gives its pods another domain. Only the pods show the earlier one.
+func changesServiceName(o load.Object, pods []*snapshot.Pod) bool {
+	set, isStatefulSet := o.Obj.(*appsv1.StatefulSet)
+	return isStatefulSet && slices.ContainsFunc(pods, func(p *snapshot.Pod) bool {
+		return p.Subdomain != "" && p.Subdomain != set.Spec.ServiceName && p.Subdomain != set.Spec.Template.Spec.Subdomain
+	})
 }
 
 // keepsPodCount reports whether an unchanged workload keeps pods that do not match its replica count, as a finished Job or a rollout

@@ -21,6 +21,9 @@ func address(c *coder, a *snapshot.Address) {
 	if c.format >= 16 {
 		c.row(&a.URLScheme)
 	}
+	if c.format >= 19 {
+		c.row(&a.FirstPod)
+	}
 }
 
 func appConfigs(c *coder, s *snapshot.Snapshot) {

@@ -22,6 +22,11 @@ import (
 // fails for one that is missing here.
 func (c *coder) mesh(m *Mesh) {
 	s := m.Snapshot
+	if c.format < 19 {
+		s.PredatesFormat19 = true
+	} else {
+		c.row(&s.PredatesFormat19)
+	}
 	overrides(c, &s.Overrides)
 	c.word(&s.Partial)
 	list(c, &s.Gaps, gap)

@@ -37,5 +37,8 @@ func caller(c *coder, v *snapshot.Caller) {
 	list(c, &v.Targets, func(c *coder, t *snapshot.CallerTarget) {
 		probe(c, &t.Probe)
 		c.row(&t.Namespace, &t.Service, &t.ServicePort, &t.ContainerPort)
+		if c.format >= 19 {
+			c.row(&t.Filtered)
+		}
 	})
 }

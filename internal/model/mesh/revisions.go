@@ -120,7 +120,7 @@ func valuesOf(env []snapshot.EnvVar) map[string]string {
 // viewOf reads an istiod's identity: revision, version, flags, namespace.
 func viewOf(snap *snapshot.Snapshot, istiod *snapshot.Istiod) *View {
 	view := &View{
-		Istiod: istiod, Revision: DefaultRevision, filter: DefaultRevision,
+		Istiod: istiod, Revision: DefaultRevision, filter: DefaultRevision, CaptureDefaults: captureDefaultsOf(istiod),
 		Namespace: systemDefault, Domain: "cluster.local", Cluster: defaultCluster, versionTests: &versionTests{},
 	}
 	env := map[string]string{}

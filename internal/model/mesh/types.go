@@ -42,10 +42,13 @@ type View struct {
 	Flags          Flags
 	Behaviours     Behaviours // of Version
 	RootNamespace  string
-	KeySetBytes    int    // length of a key set that istiod fetches; 0: that of its placeholder
-	Whole          bool   // what the input lacks is not elsewhere
-	Domain         string // "cluster.local"
-	Cluster        string // istiod's own CLUSTER_ID, "Kubernetes"
+	// CaptureDefaults are the mesh-wide defaults of the pod annotations that control traffic capture. It omits the chart's own.
+	CaptureDefaults map[string]string
+
+	KeySetBytes int    // length of a key set that istiod fetches; 0: that of its placeholder
+	Whole       bool   // what the input lacks is not elsewhere
+	Domain      string // "cluster.local"
+	Cluster     string // istiod's own CLUSTER_ID, "Kubernetes"
 
 	Home     *Cluster   // the config cluster, or the cluster that In selected
 	Clusters []*Cluster // as in Mesh

@@ -72,6 +72,13 @@ func SelectorOf(text string) map[string]string {
 	return spec.Selector
 }
 
+// AlphaPortOf returns the target port of a pool of the alpha API, or 0.
+func AlphaPortOf(text string) int {
+	var alpha struct{ TargetPortNumber int }
+	_ = json.Unmarshal([]byte(text), &alpha) // an invalid spec has no port
+	return alpha.TargetPortNumber
+}
+
 // IsValid reports whether the spec has the fields that the CRD of the stable API requires.
 func (s *Spec) IsValid() bool {
 	const maxPort = 65535

@@ -15,6 +15,8 @@ type scanner struct {
 	files bool              // the texts can be configuration files, where many words contain a dot
 	found map[Address]bool  // the value is HostSetting
 	words map[string]string // the place of each possible name
+
+	firstPods map[placedHost]int // see Address.FirstPod
 }
 
 // role is what the name of a variable, option or key shows about its value.
@@ -82,6 +84,7 @@ func (s *scanner) scan(place, setting, value string, siblings map[string]string)
 	values := valuesIn(strings.ToLower(setting), value)
 	lines := sync.OnceValue(func() []fileLine { return describeLines(value) })
 	ports := sync.OnceValue(func() map[scopedSetting]int { return pairedPorts(values) })
+	var hosts []string
 	for v := range values {
 		a, ok := parseAddress(v.word)
 		qualified := strings.Contains(a.Host, ".svc") || !isFile && strings.Contains(a.Host, ".")
@@ -116,8 +119,10 @@ func (s *scanner) scan(place, setting, value string, siblings map[string]string)
 				a.Port = defaultPort(setting, a.Scheme, siblings)
 			}
 			s.add(a)
+			hosts = append(hosts, a.Host)
 		}
 	}
+	s.addFirstPods(place, value, hosts)
 }
 
 // defaultPort returns the port of an address that has none, or 0. DB_PORT supplies that of DB_HOST, and might supply that of DB_URL.
@@ -326,6 +331,7 @@ func (s *scanner) addresses() (list []Address) {
 	for a, hostSetting := range s.found {
 		delete(s.words, a.Host)
 		a.Host, a.HostSetting = strings.Clone(a.Host), hostSetting
+		a.FirstPod = s.firstPods[placedHost{a.Place, a.Host}]
 		list = append(list, a)
 	}
 	for name, place := range s.words {

@@ -3,7 +3,11 @@
 // and to account for resources that could not be rendered.
 package release
 
-import "github.com/mesh-audit/mesh-audit/audit/result"
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+)
 
 // Kinds of the keys that a release adds to snapshot.Snapshot.Elsewhere.
 const (
@@ -68,8 +72,36 @@ type Release struct {
 	MayDeployMore bool
 	// ControlPlane marks Istio installation settings that could not be translated. They can affect every proxy.
 	ControlPlane bool
+	// Harmless has the changes of such a setting that cannot break a request.
+	Harmless Changes
 	// Gap is the gap that reports a release that was not rendered.
 	Gap result.Gap
+}
+
+// Changes is a set of the ways in which a release can change.
+type Changes uint8
+
+// The members of Changes. Edit is a change to this version from any other.
+const (
+	Addition Changes = 1 << iota
+	Removal
+	Edit
+)
+
+// ChangesHarmlessly reports whether the difference between two revisions is one of a release's Harmless changes.
+func (r *Release) ChangesHarmlessly(base, head []Release) bool {
+	if r.Harmless == 0 {
+		return false
+	}
+	isSame := func(other Release) bool { return other.Name == r.Name && other.Object.Namespace == r.Object.Namespace }
+	after := slices.IndexFunc(head, isSame)
+	switch {
+	case after < 0:
+		return r.Harmless&Removal != 0
+	case !slices.ContainsFunc(base, isSame):
+		return r.Harmless&Addition != 0
+	}
+	return head[after].Harmless&Edit != 0
 }
 
 // IsReportedBy reports whether a gap of the input is the release's Gap. The Object is not enough, because it can declare several releases.

@@ -26,6 +26,9 @@ func keepAnnotation(key string) bool {
 	case "kubernetes.io/ingress.class", AssumedAnnotation, result.IgnoreAnnotation, "resource.opentelemetry.io/service.name", pausedAnnotation, pausedAtAnnotation:
 		return true
 	}
+	if strings.HasPrefix(key, captureDefaultPrefix) {
+		return true
+	}
 	domain, _, found := strings.Cut(key, "/")
 	return found && (domain == "istio.io" || strings.HasSuffix(domain, ".istio.io")) || isMembershipAnnotation(key)
 }

@@ -9,6 +9,7 @@ import (
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/resource/imageref"
 )
 
 const (
@@ -84,9 +85,17 @@ func ClusterDomainOf(args []string) string {
 	return "cluster.local"
 }
 
+// ProxyArgs returns the arguments that show a proxy container's role. The ztunnel image needs none (ztunnel src/main.rs).
+func ProxyArgs(image string, args []string) []string {
+	if len(args) <= 1 && imageref.Name(image) == result.Ztunnel {
+		return []string{"proxy", result.Ztunnel}
+	}
+	return args
+}
+
 // ztunnelAddresses returns the variables with which a ztunnel container finds istiod. It returns nil for other proxies.
 func ztunnelAddresses(c *corev1.Container) []corev1.EnvVar {
-	if !slices.Contains(c.Args, result.Ztunnel) {
+	if !slices.Contains(ProxyArgs(c.Image, c.Args), result.Ztunnel) {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(c.Env), func(e corev1.EnvVar) bool { return e.Name != "XDS_ADDRESS" && e.Name != "CA_ADDRESS" })

@@ -34,6 +34,8 @@ type CallerTarget struct {
 	Namespace, Service string `json:",omitempty"` // not for Prometheus
 	// ServicePort and ContainerPort are port names. They replace Probe.Port, which is a container port for a monitor.
 	ServicePort, ContainerPort string `json:",omitempty"`
+	// Filtered is true if relabelings keep only some targets. A snapshot of format 18 or less lacks such targets.
+	Filtered bool `json:",omitempty"`
 }
 
 const (
@@ -78,7 +80,19 @@ type monitorEndpoint struct {
 		CertFile any
 		Cert     map[string]any
 	}
-	Relabelings []struct{ Action, TargetLabel string }
+	Relabelings []relabeling
+}
+
+type relabeling struct{ Action, TargetLabel string }
+
+func (r relabeling) filters() bool {
+	action := strings.ToLower(r.Action)
+	return strings.HasPrefix(action, "keep") || strings.HasPrefix(action, "drop")
+}
+
+// rewrites reports whether a relabeling changes the URL of the scrape.
+func (r relabeling) rewrites() bool {
+	return r.TargetLabel == "__address__" || r.TargetLabel == "__scheme__" || r.TargetLabel == "__metrics_path__"
 }
 
 // addCaller keeps an object if it makes the API server or Prometheus send requests.
@@ -151,7 +165,7 @@ func (c *Caller) addService(field string, ref *admissionv1.ServiceReference) {
 }
 
 // addEndpoints skips the endpoints whose requests are not known: those with a client certificate, which can be the mesh's,
-// and those whose targets are filtered or rewritten.
+// and those whose targets are rewritten.
 func (c *Caller) addEndpoints(o *callerObject, field string, endpoints []monitorEndpoint) {
 	c.Selector, c.Namespaces = cmp.Or(o.Spec.Selector, &metav1.LabelSelector{}), o.Spec.NamespaceSelector.MatchNames
 	if o.Spec.NamespaceSelector.Any {
@@ -160,11 +174,7 @@ func (c *Caller) addEndpoints(o *callerObject, field string, endpoints []monitor
 		c.Namespaces = []string{o.Metadata.Namespace}
 	}
 	for i, e := range endpoints {
-		relabeled := slices.ContainsFunc(e.Relabelings, func(r struct{ Action, TargetLabel string }) bool {
-			action := strings.ToLower(r.Action)
-			return strings.HasPrefix(action, "keep") || strings.HasPrefix(action, "drop") || strings.HasPrefix(r.TargetLabel, "__")
-		})
-		if relabeled || e.TLSConfig.CertFile != nil || len(e.TLSConfig.Cert) > 0 {
+		if slices.ContainsFunc(e.Relabelings, relabeling.rewrites) || e.TLSConfig.CertFile != nil || len(e.TLSConfig.Cert) > 0 {
 			continue
 		}
 		target := CallerTarget{Probe: httpProbe(e.Scheme, 0, cmp.Or(e.Path, metricsPath))}
@@ -177,6 +187,7 @@ func (c *Caller) addEndpoints(o *callerObject, field string, endpoints []monitor
 			target.ContainerPort = e.Port
 		}
 		target.Field = indexed(field, i)
+		target.Filtered = slices.ContainsFunc(e.Relabelings, relabeling.filters)
 		c.Targets = append(c.Targets, target)
 	}
 }

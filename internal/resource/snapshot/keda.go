@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -61,6 +62,17 @@ func (s *Scaler) Paused(now int) (pods int, annotation string) {
 		return now, pausedAnnotation
 	}
 	return 0, ""
+}
+
+// ScalesFromZero reports whether a ScaledObject can start a workload that has no replicas.
+func (s *Snapshot) ScalesFromZero(workload Key) bool {
+	return slices.ContainsFunc(s.Scalers, func(scaler Scaler) bool {
+		if scaler.Kind != "ScaledObject" || workload != (Key{scaler.Target.Kind, scaler.Namespace, scaler.Target.Name}) {
+			return false
+		}
+		pods, pausedBy := scaler.Paused(0)
+		return pausedBy == "" || pods > 0
+	})
 }
 
 // mostScaled is KEDA's default of maxReplicaCount.

@@ -37,6 +37,8 @@ type Address struct {
 	// URLScheme is the scheme of a URL, such as amqp or ws, if it shows more about the protocol than Scheme does.
 	// It is empty in a snapshot of format 15 or less.
 	URLScheme string
+	// FirstPod is like that of podtext.Address. It is 0 in a snapshot of format 18 or less.
+	FirstPod int
 }
 
 // ConfigMapUse is a key that a pod mounts or reads a variable from. An empty key means all keys.

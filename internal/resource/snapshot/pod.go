@@ -147,8 +147,9 @@ func (b *Builder) proxyOf(spec *corev1.PodSpec) *ProxyContainer {
 		return nil
 	}
 	p := &ProxyContainer{Image: b.intern.string(c.Image), Native: native, Env: b.env(append(agentEnvironment(c.Env), ztunnelAddresses(c)...))}
-	p.Args = slices.Grow(p.Args, len(c.Args))
-	for _, a := range c.Args {
+	args := ProxyArgs(c.Image, c.Args)
+	p.Args = slices.Grow(p.Args, len(args))
+	for _, a := range args {
 		p.Args = append(p.Args, b.intern.string(a))
 	}
 	return p

@@ -148,6 +148,8 @@ type Snapshot struct {
 	SecretSources []SecretSource `json:"-"`
 	// MentionsUnread is true if the snapshot file predates Mentions, AppConfigs and SecretSources.
 	MentionsUnread bool `json:"-"`
+	// PredatesFormat19 is true if the snapshot file lacks filtered scrapes, CaptureDefaults and the addresses of some ztunnels.
+	PredatesFormat19 bool `json:"-"`
 	// MentionsFiltered is true if Mentions and AppConfigs lack the addresses that matched no service when the snapshot was saved.
 	MentionsFiltered bool `json:"-"`
 

@@ -82,7 +82,11 @@ func (c *checker) telemetry(at *path, s *telemetry.Telemetry) {
 		}
 	}
 	for i, l := range s.GetAccessLogging() {
-		c.providers(at.key("accessLogging").item(i), l.GetProviders())
+		at := at.key("accessLogging").item(i)
+		c.providers(at, l.GetProviders())
+		if l.GetFilter() != nil {
+			c.celExpression(at.key("filter").key("expression"), l.GetFilter().GetExpression())
+		}
 	}
 }
 

@@ -11,8 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
 )
 
-// Pod annotations that control traffic capture (Istio tools/istio-iptables). The injector's
-// mesh-wide defaults for them are not modeled.
+// Pod annotations that control traffic capture (Istio tools/istio-iptables).
 const (
 	excludeOutboundPorts  = "traffic.sidecar.istio.io/excludeOutboundPorts"
 	includeOutboundPorts  = "traffic.sidecar.istio.io/includeOutboundPorts"
@@ -96,7 +95,7 @@ func (inboundCaptureHop) route(n *Network, f *Flow) (Hop, *Flow) {
 	case !pod.HasProxy(), IsAgentPort(int(port)):
 		return Container, f
 	case pod.relays():
-	case !CapturesInbound(pod.Annotations, port):
+	case !CapturesInbound(pod.proxy.CaptureAnnotations(), port):
 		return Container, f
 	case pod.proxy.Metadata.Interception != interceptionNone:
 		return Envoy, f
@@ -110,7 +109,18 @@ func (inboundCaptureHop) route(n *Network, f *Flow) (Hop, *Flow) {
 
 // BypassesSidecar reports whether an application's connection to an address avoids its sidecar.
 func BypassesSidecar(p *mesh.Proxy, to netip.AddrPort) bool {
-	return p.Kind == mesh.SidecarProxy && (ProxyUser(p) != "" || !capturesOutbound(p, to))
+	return p.Kind == mesh.SidecarProxy && (ProxyUser(p) != "" || !capturesOutbound(p, p.CaptureAnnotations(), to))
+}
+
+// OnlyDefaultsExclude reports whether a sidecar would capture a connection that bypasses it, but for the mesh-wide capture settings.
+func OnlyDefaultsExclude(p *mesh.Proxy, via calls.Via, to netip.AddrPort) bool {
+	if len(p.View.CaptureDefaults) == 0 {
+		return false
+	}
+	if via == calls.Outbound {
+		return capturesOutbound(p, p.Pod.Annotations, to)
+	}
+	return CapturesInbound(p.Pod.Annotations, to.Port())
 }
 
 // ProxyUser returns the field of a pod's spec that runs the application as user or group 1337, or "".
@@ -118,8 +128,7 @@ func BypassesSidecar(p *mesh.Proxy, to netip.AddrPort) bool {
 func ProxyUser(p *mesh.Proxy) string { return cmp.Or(p.Pod.Startup, &noStartup).ProxyUser }
 
 // capturesOutbound follows the order of the iptables rules, in which exclusions come first.
-func capturesOutbound(p *mesh.Proxy, to netip.AddrPort) bool {
-	annotations := p.Pod.Annotations
+func capturesOutbound(p *mesh.Proxy, annotations map[string]string, to netip.AddrPort) bool {
 	if to.Addr().IsLoopback() || p.Metadata.Interception == interceptionNone ||
 		hasPort(annotations[excludeOutboundPorts], to.Port()) || hasAddress(annotations[excludeOutboundRanges], to.Addr()) {
 		return false
@@ -142,9 +151,10 @@ func CaptureSettings(p *mesh.Proxy) (outbound, inbound string) {
 	if p.Kind != mesh.SidecarProxy {
 		return "", ""
 	}
+	annotations := p.CaptureAnnotations()
 	join := func(keys ...string) (settings string) {
 		for _, key := range keys {
-			if value, set := p.Pod.Annotations[key]; set {
+			if value, set := annotations[key]; set {
 				settings += key + "=" + value + " "
 			}
 		}
@@ -164,7 +174,7 @@ func CaptureSettings(p *mesh.Proxy) (outbound, inbound string) {
 // capture settings, and one on port 443.
 func CaptureSamples(p *mesh.Proxy) []netip.AddrPort {
 	const https = 443
-	samples, annotations := []netip.AddrPort{netip.AddrPortFrom(ExternalAddress, https)}, p.Pod.Annotations
+	samples, annotations := []netip.AddrPort{netip.AddrPortFrom(ExternalAddress, https)}, p.CaptureAnnotations()
 	for _, item := range splitList(annotations[excludeOutboundPorts] + "," + annotations[includeOutboundPorts]) {
 		if port, err := strconv.ParseUint(item, 10, 16); err == nil {
 			samples = append(samples, netip.AddrPortFrom(ExternalAddress, uint16(port)))

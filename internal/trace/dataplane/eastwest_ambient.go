@@ -6,6 +6,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/predict/xds/filter"
+	"github.com/mesh-audit/mesh-audit/internal/resource/hostname"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
 )
@@ -152,4 +153,26 @@ func (untunneledHop) inspect(*Network, *Flow, *Fingerprint) {}
 
 func finishUnmodeled(subject string) []branch {
 	return []branch{{share: 1, step: &Step{Outcome: notModeled(subject)}}}
+}
+
+// leavesSubset reports whether a path ends at a pod outside the subset that one of its steps routed to.
+// An ambient east-west gateway balances over all pods of a Service.
+func (p *Path) leavesSubset(step int, routed Backend) bool {
+	server := p.Last().Flow.At
+	passesGateway := slices.ContainsFunc(p.Steps[step+1:], func(s *Step) bool { return s.Flow.AtAmbientGateway() })
+	if !passesGateway || server == nil || server.relays() {
+		return false
+	}
+	router := p.Steps[step].Flow.At
+	for _, rule := range router.view.DestinationRules {
+		if !hostname.Within(routed.Host, router.view.ResolveHost(rule.Spec.GetHost(), rule.Namespace)) {
+			continue
+		}
+		for _, subset := range rule.Spec.GetSubsets() {
+			if subset.GetName() == routed.Subset && server.Proxy().Labels.Include(subset.GetLabels()) {
+				return false
+			}
+		}
+	}
+	return true
 }

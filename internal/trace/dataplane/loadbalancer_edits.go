@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	security "istio.io/api/security/v1beta1"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
 	"github.com/mesh-audit/mesh-audit/internal/resource/edge"
@@ -116,22 +118,7 @@ func (p *Pod) policyWithRange(matches func(netip.Addr) bool, keys ...string) str
 			!scope.Attaches(policy.Spec, policy.Namespace, p.proxy) {
 			continue
 		}
-		var ranges []string
-		add := func(key string, values, notValues []string) {
-			if slices.Contains(keys, key) {
-				ranges = append(append(ranges, values...), notValues...)
-			}
-		}
-		for _, rule := range policy.Spec.GetRules() {
-			for _, from := range rule.GetFrom() {
-				add("source.ip", from.GetSource().GetIpBlocks(), from.GetSource().GetNotIpBlocks())
-				add("remote.ip", from.GetSource().GetRemoteIpBlocks(), from.GetSource().GetNotRemoteIpBlocks())
-			}
-			for _, when := range rule.GetWhen() {
-				add(when.GetKey(), when.GetValues(), when.GetNotValues())
-			}
-		}
-		if slices.ContainsFunc(ranges, func(text string) bool {
+		if slices.ContainsFunc(AddressRanges(policy.Spec, keys...), func(text string) bool {
 			address, err := netip.ParseAddr(strings.Split(text, "/")[0])
 			return err == nil && matches(address)
 		}) {
@@ -139,6 +126,25 @@ func (p *Pod) policyWithRange(matches func(netip.Addr) bool, keys ...string) str
 		}
 	}
 	return ""
+}
+
+// AddressRanges returns the addresses and ranges that a policy includes or excludes, for condition keys such as source.ip.
+func AddressRanges(policy *security.AuthorizationPolicy, keys ...string) (ranges []string) {
+	add := func(key string, values, notValues []string) {
+		if slices.Contains(keys, key) {
+			ranges = append(append(ranges, values...), notValues...)
+		}
+	}
+	for _, rule := range policy.GetRules() {
+		for _, from := range rule.GetFrom() {
+			add("source.ip", from.GetSource().GetIpBlocks(), from.GetSource().GetNotIpBlocks())
+			add("remote.ip", from.GetSource().GetRemoteIpBlocks(), from.GetSource().GetNotRemoteIpBlocks())
+		}
+		for _, when := range rule.GetWhen() {
+			add(when.GetKey(), when.GetValues(), when.GetNotValues())
+		}
+	}
+	return ranges
 }
 
 // OverrideBalancers makes a network trace load balancers as a comparison does.

@@ -91,6 +91,9 @@ func (s *Step) Backend() Backend {
 func (p *Path) Backend() Backend {
 	for i := len(p.Steps) - 1; i >= 0; i-- {
 		if backend := p.Steps[i].Backend(); backend.Host != "" {
+			if backend.Subset != "" && p.leavesSubset(i, backend) {
+				backend.Subset = ""
+			}
 			return backend
 		}
 	}

@@ -330,6 +330,9 @@ func (n *Network) findRejections(proxy *mesh.Proxy, toCheck func(Risk) calls.Mes
 	added := AddedBy(proxy, networking.EnvoyFilter_LISTENER)
 	isAdded := func(name string) bool { return added[name] != Patch{} }
 	conflicts := envoycheck.AddressConflicts(m.Listeners, n.ownListeners(proxy, m.Listeners), isAdded)
+	if len(EnvoyFiltersOf(proxy)) > 0 { // istiod's own names are unique
+		maps.Copy(conflicts, envoycheck.NameConflicts(m.Listeners))
+	}
 	for _, l := range m.Listeners {
 		if conflict := conflicts[l.GetName()]; conflict != nil {
 			candidates = append(candidates, &Rejection{Problem: conflict, Stage: calls.Listener, Name: l.GetName(), Message: l})

@@ -73,7 +73,7 @@ func (n *Network) checkInitContainers(pod *Pod) *StartupProblem {
 		to := netip.AddrPortFrom(answer.Records[0].Address.Addr(), uint16(call.Port))
 		// The addresses of manifests are synthesized, so they cannot be compared with ranges.
 		byAddress := pod.Annotations[excludeOutboundRanges] != "" || cmp.Or(pod.Annotations[includeOutboundRanges], "*") != "*"
-		if n.usesCNI(pod) && !call.ProxyUser && !byAddress && capturesOutbound(pod.proxy, to) {
+		if n.usesCNI(pod) && !call.ProxyUser && !byAddress && capturesOutbound(pod.proxy, pod.proxy.CaptureAnnotations(), to) {
 			return pod.problem(InitContainerBlocked, "spec."+call.Field, cause+", and Istio's CNI plugin redirects the connection to the sidecar",
 				fmt.Sprintf("%s, or add port %d to %s", fix, call.Port, excludeOutboundPorts))
 		}

@@ -39,6 +39,8 @@ type SystemRequest struct {
 	Field  string
 	// Target is the scraped workload, as namespace/name. It is empty for a webhook.
 	Target string
+	// Filtered is true if a monitor's relabelings might drop the target.
+	Filtered bool
 }
 
 // podDomain ends the host NAME.NAMESPACE.pod, which stands for the pod addresses of a workload.
@@ -189,7 +191,9 @@ func (n *Network) monitorRequests(from Source, c *snapshot.Caller, t *snapshot.C
 	add := func(pod *Pod, port int) {
 		probe := t.Probe
 		if probe.Port = cmp.Or(port, t.Port, namedPort(pod, t.ContainerPort)); probe.Port != 0 && !pod.Placeholder() {
-			list = append(list, scrape(from, pod, probe, c.Ref(), t.Field))
+			r := scrape(from, pod, probe, c.Ref(), t.Field)
+			r.Filtered = t.Filtered
+			list = append(list, r)
 		}
 	}
 	if c.Kind == "PodMonitor" {

@@ -58,3 +58,17 @@ func AddressConflicts(listeners, own []*listenerv3.Listener, isAdded func(name s
 	}
 	return problems
 }
+
+// NameConflicts returns a problem for each name that several listeners have (Envoy lds_api.cc).
+func NameConflicts(listeners []*listenerv3.Listener) map[string]*Problem {
+	problems := map[string]*Problem{}
+	seen := make(map[string]bool, len(listeners))
+	for _, l := range listeners {
+		name := l.GetName()
+		if seen[name] && name != "" {
+			problems[name] = problemf("", "several listeners have the name %s", name)
+		}
+		seen[name] = true
+	}
+	return problems
+}

@@ -75,6 +75,11 @@ func Check(view *mesh.View, annotations map[string]string) *Rejection {
 	return nil
 }
 
+// Rejects reports whether an annotation's value is invalid for every control plane.
+func Rejects(annotation, value string) bool {
+	return checks[annotation] != nil && checks[annotation](value) != nil
+}
+
 // InvalidResources returns an annotation that is negative, or requests more for the proxy than another one allows, or nil.
 // The injector accepts such a pod, and the API server then rejects it.
 func InvalidResources(annotations map[string]string) *Rejection {

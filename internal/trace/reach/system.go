@@ -58,7 +58,7 @@ func (c *Comparison) compareSystemClients(ctx context.Context, visit func(*Diffe
 		}
 		request.Source = candidates[i].Source
 		visit(&Difference{
-			Destination: &Destination{Request: request},
+			Destination: &Destination{Request: request, Filtered: head.Filtered},
 			Request:     request, Client: clients[head.Source], Clients: SetOf(clients[head.Source].ID),
 			Before: summaries[Base], After: summaries[Head],
 		})

@@ -236,11 +236,17 @@ func (s *Store) addFiles(ctx context.Context, chart *Chart, prefix string, dir s
 	return nil
 }
 
+// parsedByHelm matches the files of a chart or subchart that Helm itself parses.
+var parsedByHelm = regexp.MustCompile(`^(charts/[^/]+/)*((templates|crds)/|(Chart|values|requirements)\.yaml$|values\.schema\.json$)`)
+
+// addFile keeps the line endings of a data file, because they become part of the values that templates read from it.
 func (c *Chart) addFile(name string, file source.Path) (err error) {
-	if slices.Contains([]string{".yaml", ".yml", ".tpl", ".json", ".txt"}, path.Ext(name)) {
+	isText := slices.Contains([]string{".yaml", ".yml", ".tpl", ".json", ".txt"}, path.Ext(name))
+	if isText && parsedByHelm.MatchString(name) {
 		c.Files[name], err = file.Read()
 	} else {
 		c.Files[name], err = file.ReadRaw(userfile.Config)
+		c.Files[name] = bytes.TrimPrefix(c.Files[name], []byte("\uFEFF")) // as Helm's directory loader does
 	}
 	c.bytes += len(c.Files[name])
 	return err

@@ -1,0 +1,75 @@
+package podtext
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
+
+type placedHost struct{ place, host string }
+
+// PodOrdinal returns the ordinal and the Service in the name of a StatefulSet's pod, such as db-2.db.shop.
+func PodOrdinal(host string) (ordinal int, service string, isPod bool) {
+	pod, domain, _ := strings.Cut(host, ".")
+	dash := strings.LastIndexByte(pod, '-')
+	if dash < 0 || domain == "" {
+		return 0, "", false
+	}
+	ordinal, err := strconv.Atoi(pod[dash+1:])
+	service, _, _ = strings.Cut(domain, ".")
+	return ordinal, service, err == nil
+}
+
+// addFirstPods records which of the hosts in a value are alternatives for each other.
+func (s *scanner) addFirstPods(place, value string, hosts []string) {
+	isPod := func(host string) bool {
+		_, _, ok := PodOrdinal(host)
+		return ok
+	}
+	if !slices.ContainsFunc(hosts, isPod) {
+		return
+	}
+	if place != Args {
+		s.addPodList(place, hosts)
+		return
+	}
+	for _, text := range valuesByOption(value) {
+		s.addPodList(place, slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return !strings.Contains(text, host) }))
+	}
+}
+
+// addPodList sets no FirstPod for the pods of a Service that the list also names, because any pod can respond to that name.
+func (s *scanner) addPodList(place string, hosts []string) {
+	first := map[string]int{} // by Service
+	for _, host := range hosts {
+		ordinal, service, isPod := PodOrdinal(host)
+		if !isPod {
+			service, _, _ = strings.Cut(host, ".")
+			ordinal = -1
+		}
+		if known, isKnown := first[service]; !isKnown || ordinal+1 < known {
+			first[service] = ordinal + 1
+		}
+	}
+	if s.firstPods == nil {
+		s.firstPods = map[placedHost]int{}
+	}
+	for _, host := range hosts {
+		if _, service, isPod := PodOrdinal(host); isPod {
+			key := placedHost{place, host}
+			s.firstPods[key] = max(s.firstPods[key], first[service])
+		}
+	}
+}
+
+// valuesByOption joins the words that follow each option of a command. A repeated option is one list.
+func valuesByOption(command string) map[string]string {
+	values, option := map[string]string{}, ""
+	for word := range strings.FieldsSeq(command) {
+		if strings.HasPrefix(word, "-") {
+			option, _, _ = strings.Cut(word, "=")
+		}
+		values[option] += " " + word
+	}
+	return values
+}
