@@ -29,6 +29,8 @@ type Change struct {
 	IsAsVerified func(object map[string]any) bool
 	// HasSelector orders a new Sidecar in its file.
 	HasSelector bool
+	// HasMask is true if the change would write a mask instead of a credential, so it is refused.
+	HasMask bool
 
 	// Originals are the objects whose content the change repeats or replaces.
 	Originals []Original

@@ -40,11 +40,14 @@ func (pl *placer) editsHosts(c *Change) bool {
 
 func (pl *placer) checkLiteral(c *Change) *Refusal {
 	for _, original := range c.Originals {
-		cause := pl.whyNotLiteral(original)
+		cause := pl.whyNotLiteral(original, c.HasMask)
 		if cause != "" {
 			return c.refuse("%s %s, and --update changes and copies only literal policies. Make this change yourself, "+
 				"and keep any variables and templates: %s. Commit and deploy it, and run the command again.", original.Object, cause, c.instruction())
 		}
+	}
+	if c.HasMask {
+		return c.refuse("It has a credential, which the snapshot masks. Plan from the cluster or the manifests.").final()
 	}
 	if name := pl.secrets.VariableIn(c.Manifest); name != "" {
 		return c.refuse("It would contain the value of the variable %s, which is secret or unknown. "+
@@ -54,7 +57,7 @@ func (pl *placer) checkLiteral(c *Change) *Refusal {
 }
 
 // whyNotLiteral returns a predicate, or "".
-func (pl *placer) whyNotLiteral(original Original) string {
+func (pl *placer) whyNotLiteral(original Original, hasMask bool) string {
 	definitions := pl.definitionsOf(original.Object)
 	if len(definitions) == 0 {
 		return "has no manifest in the repository"
@@ -74,7 +77,7 @@ func (pl *placer) whyNotLiteral(original Original) string {
 		}
 		hasValues = hasValues || sets.New(written...).HasAll(allScalars(withoutSelector(asJSON(original.Copied)))...)
 	}
-	if !hasValues { // an Argo CD plugin, SOPS or a pipeline might supply them
+	if !hasValues && !hasMask { // an Argo CD plugin, SOPS or a pipeline might supply them
 		return fmt.Sprintf("has values in the mesh that are not in %s", definitions[0].document.Source)
 	}
 	return ""

@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
 	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
@@ -71,9 +72,6 @@ func (s *Step) Batch() (delivery.Batch, error) {
 		return batch, fmt.Errorf("the input has no Namespace manifest for %s, so the sidecars there are assumed, and the last step "+
 			"has no labels to edit. Commit a manifest with the namespace's current labels, or plan from the cluster", examples(s.assumedNamespaces))
 	}
-	if s.HasMask() {
-		return batch, ErrMaskedCredential
-	}
 	if len(s.manualEdits) > 0 {
 		text := "the step needs edits of pod templates that a chart or controller generates. " + strings.Join(s.manualEdits, " ")
 		if len(s.Requires) > 0 {
@@ -88,6 +86,7 @@ func (s *Step) Batch() (delivery.Batch, error) {
 		}
 		change := replacement(resource)
 		change.Manifest = string(manifest)
+		change.HasMask = credential.HasMask(toJSON(resource))
 		change.Originals = s.copies[resourceOf(resource)].originals
 		change.Instruction = s.copies[resourceOf(resource)].instruction
 		batch.Changes = append(batch.Changes, change)
@@ -155,6 +154,7 @@ func (p *Patch) change() delivery.Change {
 			removeProxyContainer(existing, p.Kind)
 		}
 	}}
+	change.HasMask = credential.HasMask(toJSON(p.MergePatch))
 	if edits, _, _ := unstructured.NestedMap(p.MergePatch, "metadata", "labels"); len(edits) > 0 {
 		change.Instruction = "change the labels of " + p.Resource.String() + " (" + strings.Join(labelArguments(edits), " ") + ")"
 	}
