@@ -65,6 +65,9 @@ func (v *verifier) failuresIn(compared *result.Diff, d *draft, isFinal bool) (fo
 		}
 	}
 	for _, gap := range compared.Gaps {
+		if gap.Code == effect.EgressUnrestricted { // the survey already asks for this decision
+			continue
+		}
 		isSame := func(g result.Gap) bool { return g.Blocking() && g.Object == gap.Object && g.Text == gap.Text }
 		if gap.Blocking() && !slices.ContainsFunc(v.current.Audit.Gaps, isSame) { // those make the whole report incomplete
 			add(gap.Object, "The migration cannot be verified. "+textui.Sentence(gap.Text), "")
