@@ -15,6 +15,14 @@ func lastDays(n int) days { return 1<<n - 1 }
 
 func (d days) count() int { return bits.OnesCount64(uint64(d)) }
 
+func (d days) hasEveryWeekday() bool {
+	var weekdays days
+	for ; d != 0; d >>= 7 {
+		weekdays |= d & lastDays(7)
+	}
+	return weekdays == lastDays(7)
+}
+
 func (c call) days() (d days) {
 	for age := c.remainder; age < retention; age += c.interval {
 		d |= 1 << age
@@ -187,12 +195,12 @@ func (w *world) isComplete() bool {
 }
 
 // disproves reports whether the data shows that a request is never sent: it would have left a series that does not exist,
-// on more than seven days, some of them recent, for which Prometheus has other series of that kind.
+// on more than seven days, with every weekday and a recent day, for which Prometheus has other series of that kind.
 func (w *world) disproves(p pair) bool {
 	leavesNewSeries := func(isHTTP bool) bool {
 		for one, on := range w.seriesAs(isHTTP, w.base, p, lastDays(retention)) {
 			on &= w.kinds[one.seriesKind] & w.evidentlyScraped(one.proxy)
-			if w.stored[one] == 0 && on.count() > 7 && on&lastDays(7) != 0 {
+			if w.stored[one] == 0 && on.count() > 7 && on.hasEveryWeekday() && on&lastDays(7) != 0 {
 				return true
 			}
 		}
@@ -224,17 +232,6 @@ func (w *world) isHidden(c call) bool {
 	return c.client.isAbsent
 }
 
-// isTooRare reports a weekly request that a proxy would have recorded if its few days had included it. diff accepts that risk.
-func (w *world) isTooRare(c call) bool {
-	recorded := w.seriesOf(w.base, c.pair, c.days())
-	for one := range w.seriesOf(w.base, c.pair, lastDays(retention)) {
-		if recorded[one] == 0 {
-			return true
-		}
-	}
-	return false
-}
-
 type verdict int
 
 const (
@@ -247,7 +244,7 @@ const (
 func (w *world) judge(head *config) (verdict, pair) {
 	sends := func(p pair) bool { return !head.stopped[p.client] }
 	for _, c := range w.calls {
-		if sends(c.pair) && !head.deliver(c.pair).works && !w.isTooRare(c) && !w.isHidden(c) {
+		if sends(c.pair) && !head.deliver(c.pair).works && !w.isHidden(c) {
 			return breaking, c.pair
 		}
 	}
