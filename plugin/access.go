@@ -13,8 +13,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/access"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/load/input"
+	"github.com/mesh-audit/mesh-audit/internal/model/injector"
 	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
-	"github.com/mesh-audit/mesh-audit/internal/trace/injector"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 

@@ -37,7 +37,7 @@ func TestDiffAdmitted(t *testing.T) {
 		"the client's address":    {"ALLOW", "from: [{source: {ipBlocks: [203.0.113.0/24]}}]", broken(" --client 203.0.113.0")},
 		"the address before":      {"ALLOW", "from: [{source: {remoteIpBlocks: [203.0.113.0/24]}}]", broken(" --client 203.0.113.0")},
 		"no address but some":     {"DENY", "from: [{source: {notRemoteIpBlocks: [203.0.113.0/24]}}]", broken(" --client 203.0.113.0")},
-		"a header":                {"ALLOW", "when: [{key: 'request.headers[x-key]', values: [secret]}]", broken(" -H 'X-Key: secret'")},
+		"a header":                {"ALLOW", "when: [{key: 'request.headers[x-key]', values: [blue]}]", broken(" -H 'X-Key: blue'")},
 		"a method and two things": {"ALLOW", "to: [{operation: {methods: [PUT], hosts: [a.example.com]}}], from: [{source: {requestPrincipals: ['*'], ipBlocks: [203.0.113.7]}}]", strings.Replace(broken(withToken("")+" --client 203.0.113.7"), "GET", "PUT", 1)},
 	} {
 		t.Run(name, func(t *testing.T) {

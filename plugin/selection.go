@@ -8,11 +8,11 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/model/injector"
 	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 	"github.com/mesh-audit/mesh-audit/internal/resource/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
-	"github.com/mesh-audit/mesh-audit/internal/trace/injector"
 )
 
 // workloadTypes are the types that TYPE/NAME may have, as kubectl takes them.

@@ -19,8 +19,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 	"github.com/mesh-audit/mesh-audit/internal/load/input"
+	"github.com/mesh-audit/mesh-audit/internal/model/injector"
 	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
-	"github.com/mesh-audit/mesh-audit/internal/trace/injector"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 

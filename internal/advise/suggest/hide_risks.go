@@ -8,10 +8,10 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/model/injector"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/model/revisions"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/trace/injector"
 )
 
 // hasExportedRoute reports a route to a host that other namespaces see. Without the Service, it stays on port 80 and has no cluster.

@@ -10,6 +10,7 @@ import (
 	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/model/injector"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/model/proxyless"
 	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
@@ -17,7 +18,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/trace/follow"
-	"github.com/mesh-audit/mesh-audit/internal/trace/injector"
 )
 
 type gateway = snapshot.Config[*networking.Gateway]

@@ -103,7 +103,7 @@ func TestImports(t *testing.T) {
 			if within(pkg, "audit/result", "audit/demo") && strings.Contains(imported, ".") {
 				t.Errorf("%s imports %s, which is not in the standard library", pkg, imported)
 			}
-			isLinked := ours == "internal/results/xdslist" || ours == "internal/lib/protofields" // in conformance/internal
+			isLinked := within(ours, "internal/results/xdslist", "internal/lib/protofields", "internal/resource/credential") // in conformance
 			if isOurs && pkg == "internal/trace/calls" && !isLinked {
 				t.Errorf("%s must not import %s, because the conformance module links its directory", pkg, ours)
 			}

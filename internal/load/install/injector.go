@@ -13,10 +13,10 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/model/injector"
 	"github.com/mesh-audit/mesh-audit/internal/resource/imageref"
 	"github.com/mesh-audit/mesh-audit/internal/resource/release"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/trace/injector"
 )
 
 // injectorDefaults are the values that change sidecar injection in ways that the model does not predict.

@@ -100,6 +100,9 @@ func (f *filler) fill(v reflect.Value, path string) {
 	if strings.HasSuffix(path, ".Credentials") { // a file has only what is derived from them
 		return
 	}
+	if strings.HasSuffix(path, ".Istiods.AnalyzedVersion") { // only a comparison with a stored file sets it
+		return
+	}
 	if strings.HasSuffix(path, ".Moved") { // only a comparison simulates a restart
 		return
 	}

@@ -4,9 +4,9 @@ import (
 	"hash/maphash"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/model/injector"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
-	"github.com/mesh-audit/mesh-audit/internal/trace/injector"
 )
 
 // StartupProblem keeps a pod from starting, staying ready or joining the mesh. It ends every request from or to the pod.

@@ -9,10 +9,10 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/model/injector"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
-	"github.com/mesh-audit/mesh-audit/internal/trace/injector"
 	"github.com/mesh-audit/mesh-audit/internal/trace/netpol"
 )
 
