@@ -31,6 +31,9 @@ func TestInjectorValues(t *testing.T) {
 		proxy("resources: {limits: {cpu: 50m}}"): noVerdict,
 		proxy("resources: {limits: {cpu: 50m}, requests: null}"): passes,
 		oldImage: noVerdict,
+		proxy("image: 'example.com/proxyv2:1.30.0'"):                 noVerdict,
+		proxy("image: 'example.com/own-proxy:v1.0.3'"):               passes,
+		"pilot: {tag: 1.31.0}, global: {tag: 1.20.0}":                noVerdict,
 		proxy("image: 'example.com/proxyv2:1.31.2-distroless'"):      passes,
 		template("sidecar: 'spec: {}'"):                              noVerdict,
 		template("spire: 'spec: {}'"):                                passes,
@@ -43,6 +46,21 @@ func TestInjectorValues(t *testing.T) {
 	m.diff(with(oldImage), with(oldImage)+m.app("shop/other", ""), passes, "")
 	m.diff(with(template("spire: a")), with(template("spire: b")), noVerdict, "templates.spire")
 	m.diff(m.installation("demo", ""), m.installation("demo", lowLimit), passes, "")
+
+	pinned := with(proxy("image: 'example.com/proxyv2:1.30.2'"))
+	withIstiod := func(installation, tag string) string {
+		return strings.Replace(installation, "tag: 1.31.0", "tag: "+tag, 1)
+	}
+	m.diff(withIstiod(pinned, "1.30.2"), pinned, passes, "")
+	m.diff(pinned, strings.Replace(pinned, "1.30.2", "1.31.0", 1), passes, "")
+	m.diff(pinned, withIstiod(pinned, "1.32.0"), noVerdict, "proxy of Istio 1.30")
+
+	// A snapshot does not show the earlier value.
+	for _, unchanged := range []string{pinned, with(template("sidecar: 'spec: {}'"))} {
+		saved, manifests := t.TempDir()+"/mesh.snap", m.file(unchanged)
+		m.expect(passes, "", "snapshot", "-f", manifests, "-o", saved)
+		m.expect(passes, "No difference", "diff", "--base", saved, "-f", manifests, "--fail-on", "lost")
+	}
 }
 
 func TestDefaultRevisionOfGateways(t *testing.T) {
@@ -63,6 +81,10 @@ func TestDefaultRevisionOfGateways(t *testing.T) {
 	m.diff(green+gateway("edge"), blue+gateway("edge"), passes, "")
 	m.diff(blue+gateway("shop"), green+gateway("shop"), passes, "")
 	m.diff(blue, blue+gateway("edge"), passes, "")
+
+	m.shared = meshtest.Namespace("edge") + gateway("edge")
+	operator := func(name string) string { return m.installation("minimal", "revision: blue, defaultRevision: "+name) }
+	m.diff(operator("blue"), operator("green"), noVerdict, "defaultRevision")
 }
 
 func TestMeshWideCaptureSettings(t *testing.T) {
@@ -70,17 +92,31 @@ func TestMeshWideCaptureSettings(t *testing.T) {
 	with := func(values string) string { return m.installation("minimal", "global: {proxy: {"+values+"}}") }
 	strict := meshtest.Object("PeerAuthentication", "shop/default", "mtls: {mode: STRICT}")
 	for values, status := range map[string]int{
-		"excludeOutboundPorts: 8080":  breaks,
-		"excludeIPRanges: 10.0.0.0/8": breaks,
-		"includeIPRanges: ''":         breaks,
-		"excludeInboundPorts: '8080'": breaks,
-		"includeInboundPorts: '9090'": breaks,
+		"excludeOutboundPorts: 8080":                                         breaks,
+		"excludeIPRanges: 0.0.0.0/0":                                         breaks,
+		"excludeIPRanges: 10.0.0.0/8":                                        noVerdict,
+		"includeIPRanges: 172.20.0.0/16":                                     noVerdict,
+		"includeIPRanges: ''":                                                breaks,
+		"excludeInboundPorts: '8080'":                                        breaks,
+		"includeInboundPorts: '9090'":                                        breaks,
 		"includeIPRanges: 192.0.2.0/24, includeOutboundPorts: '80,8080,443'": passes,
 		"excludeOutboundPorts: '5432'":                                       passes,
 	} {
 		m.diff(with("")+strict, with(values)+strict, status, "")
 		m.diff(with(values)+strict, with("")+strict, passes, "")
 	}
+	// The addresses of manifests are synthesized, so a standing range says nothing about them.
+	client := withContainer(meshtest.Workload{Name: "shop/client"}.String(), "env: [{name: CART, value: 'http://cart.shop:8080'}]")
+	included, private := with("includeIPRanges: 172.20.0.0/16"), with("excludeIPRanges: 10.0.0.0/8")
+	m.diff(included, included+strict, passes, "")
+	m.diff(private, private+strict, noVerdict, "might make requests to Services bypass")
+	for _, ranges := range []string{included, private} {
+		m.expect(passes, "", "diff", m.file(ranges+strict), m.file(ranges+strict+client), "--fail-on", "lost,unreachable")
+		m.explain("shop/client http://cart.shop:8080", ranges+strict+client, passes, "mutual TLS")
+	}
+	declared := strings.Replace(m.app("shop/pay", ""), "spec: {selector: {app: pay}", "spec: {clusterIP: 10.96.0.9, selector: {app: pay}", 1)
+	m.diff(included+declared, included+declared+strict, breaks, "pay.shop")
+
 	excluded := with("excludeOutboundPorts: '8080'")
 	m.diff(excluded, excluded+strict, breaks, "global.proxy values exclude this traffic")
 	own := m.app("shop/own", "traffic.sidecar.istio.io/excludeOutboundPorts: ''")
@@ -111,6 +147,8 @@ func TestZtunnelWithoutArguments(t *testing.T) {
 	}
 	m.diff(ztunnel("Kubernetes"), ztunnel("west"), breaks, "")
 	m.diff(ztunnel("west"), ztunnel("Kubernetes"), passes, "")
+	fips := strings.NewReplacer("istio/ztunnel:", "istio/ztunnel-fips:").Replace
+	m.diff(fips(ztunnel("Kubernetes")), fips(ztunnel("west")), breaks, "")
 
 	policy := meshtest.Object("AuthorizationPolicy", "shop/lock", "action: DENY", "rules: [{from: [{source: {namespaces: [a]}}]}]")
 	dump := t.TempDir() + "/dump.json"
@@ -128,4 +166,14 @@ func TestFormat18EqualsItsManifests(t *testing.T) {
 	newOutageMesh(t).omits(" changed", "diff", "--base", saved+".snap", "--head", saved+".yaml", "--all")
 	newOutageMesh(t).omits(" added", "diff", "--base", saved+".snap", "--head", saved+".yaml", "--all")
 	newOutageMesh(t).expect(passes, "No difference", "diff", "--base", saved+".snap", "--head", saved+".yaml", "--fail-on", "any")
+}
+
+func TestMoveToAmbientWithPlainRoute(t *testing.T) {
+	m := newUninstalledMesh(t)
+	m.shared = m.installation("ambient", "") + m.app("shop/web", "") + m.app("shop/cart", "")
+	sidecars, ambient := meshtest.Namespaces("shop"), meshtest.Namespace("shop", "istio.io/dataplane-mode: ambient")
+	for fields, status := range map[string]int{"": passes, "timeout: 3s, ": breaks} {
+		route := meshtest.Object("VirtualService", "shop/cart", "hosts: [cart]", "http: [{"+fields+"route: [{destination: {host: cart}}]}]")
+		m.expect(status, "", "diff", m.file(sidecars+route), m.file(ambient+route), "--fail-on", "lost,unreachable")
+	}
 }

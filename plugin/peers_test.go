@@ -76,6 +76,18 @@ func TestScaleDownNeedsAnAlternativeInTheSameValue(t *testing.T) {
 		m.diff(client+db(1), client+db(3), passes, "")
 	}
 
+	mounting := strings.Replace(withContainer(meshtest.Workload{Name: "shop/client"}.String(), "volumeMounts: [{name: c, mountPath: /c}]"),
+		"containers:", "volumes: [{name: c, configMap: {name: c}}], containers:", 1)
+	for file, status := range map[string]int{
+		"writer: db-0.db:7000\nreader: db-1.db:7000\n":                 noVerdict,
+		"seeds:\n- db-0.db:7000\n- db-1.db:7000\n":                     passes,
+		"server.1=db-0.db:7000\nserver.2=db-1.db:7000\n":               passes,
+		"cluster: a=http://db-0.db:7000,b=http://db-1.db:7000\nx: y\n": passes,
+	} {
+		client := mounting + fmt.Sprintf("---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: c, namespace: shop}, data: {c: %q}}\n", file)
+		m.diff(client+db(3), client+db(1), status, "")
+	}
+
 	base := m.file(db(3))
 	saved := t.TempDir() + "/mesh.snap"
 	m.expect(passes, "", "snapshot", "-f", base, "-o", saved)
@@ -103,6 +115,8 @@ func TestServersOfProxylessClient(t *testing.T) {
 	m.expect(noVerdict, "no longer receives", "diff", m.file(named), m.file(named+hides), "--fail-on", "lost", "--all")
 	m.diff(unnamed, unnamed+hides, passes, "")
 	m.diff(named+hides, named, passes, "")
+	direct := strings.Replace(named, "xds:///", "http://", 1)
+	m.diff(direct, direct+hides, passes, "")
 }
 
 func TestNewIdentityAtVirtualMachine(t *testing.T) {
@@ -176,4 +190,12 @@ status: {phase: Running, podIP: 10.8.%[1]d.5, conditions: [{type: Ready, status:
 	m.diff(policy("DENY", second, ""), pods, passes, "")
 	m.diff(pods, policy("DENY", second+", namespaces: [other]", ""), passes, "")
 	m.diff(pods, policy("ALLOW", "ipBlocks: [10.8.1.0/24, 10.8.2.0/24, 10.244.0.0/14]", ""), passes, "")
+
+	except := func(cidr string) string {
+		return pods + meshtest.Object("NetworkPolicy", "shop/cart", "podSelector: {matchLabels: {app: cart}}",
+			"ingress: [{from: [{ipBlock: {cidr: 10.8.0.0/16, except: ["+cidr+"]}}, "+
+				"{namespaceSelector: {}, podSelector: {matchExpressions: [{key: app, operator: NotIn, values: [client]}]}}]}]")
+	}
+	m.diff(except("10.8.3.0/24"), except("10.8.2.0/24"), noVerdict, divided)
+	m.diff(except("10.8.2.0/24"), except("10.8.3.0/24"), passes, "")
 }

@@ -14,3 +14,14 @@ func TestInputsOfApplyScript(t *testing.T) {
 		}
 	}
 }
+
+func TestScriptStartsToApplyTemplate(t *testing.T) {
+	base := storefront.with(repository{
+		"admin.yaml.j2": publicRoute("shop/admin", "admin.{{ domain }}", "web"),
+		"deploy.sh":     "kubectl apply -f route.yaml\necho done\n",
+	})
+	head := base.edited(t, "deploy.sh", "echo done", "j2 admin.yaml.j2 | kubectl apply -f -")
+	if status, output := checkLastCommit(t, base, head); status != noVerdict {
+		t.Errorf("exit code %d, want %d:\n%s", status, noVerdict, output)
+	}
+}

@@ -105,6 +105,7 @@ func TestEditsOutsideTheEnvironments(t *testing.T) {
 		edit("other value", "chart/values.yaml", "note: a", "note: b", passes),
 
 		edit("port that only staging uses", "pay/ledger.yaml", "port: 80", "port: 81", noVerdict),
+		edit("defaults of a Service port", "pay/ledger.yaml", "port: 80", "port: 80, protocol: TCP, targetPort: 80", passes),
 		with("deleted Service", repository{"pay/ledger.yaml": ""}, noVerdict),
 		edit("additional port", "pay/ledger.yaml", "port: 80}", "port: 80}, {name: grpc, port: 90}", passes),
 		edit("port that nothing uses", "pay/unused.yaml", "port: 80", "port: 81", passes),
@@ -211,10 +212,15 @@ func TestEditsThatNoRequestShows(t *testing.T) {
 		{"upgraded release", stores, stores.edited(t, "cache.yaml", "1.0.0", "1.0.1"), passes},
 
 		{"new values of a route", chart, chart.with(repository{"chart/values-prod.yaml": "port: 81"}), noVerdict},
+		{"new values in a subdirectory", chart, chart.with(repository{"chart/values/prod.yaml": "port: 81"}), noVerdict},
+		{"new image in a subdirectory", chart, chart.with(repository{"chart/values/prod.yaml": "image: b"}), passes},
 		{"new values that repeat a default", chart, chart.with(repository{"chart/values-prod.yaml": "{port: 80, image: b}"}), passes},
 
 		withHook("hook deletes a route", "{events: [postsync], command: kubectl, args: [-n, shop, delete, vs, web]}", noVerdict),
 		withHook("hook deletes a Job", "{events: [presync], command: kubectl, args: [delete, job, migrate]}", passes),
+		withHook("hook deletes a budget", "{events: [presync], command: kubectl, args: [delete, -n, shop, 'pdb,hpa', web]}", passes),
+		withHook("hook deletes a route named pod", "{events: [presync], command: kubectl, args: [delete, vs, pod]}", noVerdict),
+		withHook("hook deletes a Secret and a route", "{events: [presync], command: kubectl, args: [delete, secret/a, vs/web]}", noVerdict),
 		withHook("hook cleans up", "{events: [postuninstall], command: kubectl, args: [delete, ns, shop]}", passes),
 	}, "-f", ".", "-R", "--allow-network=false")
 }

@@ -2,8 +2,12 @@ package coverage
 
 import (
 	"maps"
+	"slices"
 	"strings"
 
+	security "istio.io/api/security/v1beta1"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
@@ -28,6 +32,53 @@ func (c *Comparison) checkCaptureDefaults() {
 			}
 		}
 	}
+}
+
+// checkCaptureRanges reports the edits that depend on whether the mesh-wide ranges contain the real addresses of Services.
+// Those are an edit of the ranges, and a new requirement for mutual TLS if an exclusion might contain the addresses.
+func (c *Comparison) checkCaptureRanges() {
+	checked := map[[2]*mesh.View]bool{}
+	for before, pod := range c.workloadProxies {
+		was, view := before.Proxy().View, pod.Proxy().View
+		if len(view.Synthesized) == 0 || pod.Proxy().Kind != mesh.SidecarProxy || checked[[2]*mesh.View{was, view}] {
+			continue
+		}
+		checked[[2]*mesh.View{was, view}] = true
+		for _, setting := range snapshot.CaptureDefaults {
+			isAssumed := func(svc *mesh.Service) bool {
+				return dataplane.IgnoresDefaultRanges(view, setting.Annotation, dataplane.FirstAddress(svc.VIPs))
+			}
+			if !slices.ContainsFunc(view.Services, isAssumed) {
+				continue
+			}
+			value := valueOf(setting, view.CaptureDefaults)
+			var causes []result.Ref
+			if valueOf(setting, was.CaptureDefaults) != value {
+				causes = []result.Ref{view.Istiod.Ref()}
+			} else if isExclusion := setting.Standard == ""; isExclusion {
+				causes = c.newlyStrictPolicies()
+			}
+			for _, cause := range causes {
+				c.gaps.Add(effect.Bind(effect.Unknown("capture-ranges", cause,
+					effect.Problem("global.proxy.%s might make requests to Services bypass the sidecars, and lose mutual TLS.", setting.Value).
+						Explain("The manifests do not show whether %s contains the addresses of the Services.", effect.Wording(value)).
+						Next("Compare the value with your cluster's Service range, or use --on with a cluster snapshot.")), value))
+			}
+		}
+	}
+}
+
+func (c *Comparison) newlyStrictPolicies() (refs []result.Ref) {
+	isStrict := func(n *dataplane.Network, ref result.Ref) bool {
+		policy := snapshot.Find(n.Mesh.Snapshot.In(ref.Cluster).PeerAuthentications, keyOf(ref))
+		return policy != nil && policy.Spec.GetMtls().GetMode() == security.PeerAuthentication_MutualTLS_STRICT
+	}
+	for i := range c.edits {
+		if ref := c.edits[i].Ref(); ref.Kind == "PeerAuthentication" && isStrict(c.Head, ref) && !isStrict(c.Base, ref) {
+			refs = append(refs, ref)
+		}
+	}
+	return refs
 }
 
 func valueOf(setting snapshot.CaptureDefault, defaults map[string]string) string {

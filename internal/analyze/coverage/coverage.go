@@ -66,6 +66,7 @@ var rules = []func(*Comparison){
 	(*Comparison).checkProxylessClients,
 	(*Comparison).checkReplicaAddresses,
 	(*Comparison).checkCaptureDefaults,
+	(*Comparison).checkCaptureRanges,
 	(*Comparison).checkOnlyAssumedProxies,
 }
 

@@ -82,7 +82,7 @@ func (c *Comparison) proxylessProblem(n *dataplane.Network, client *dataplane.Po
 		return nil
 	}
 	imports := c.scoper(proxy.View).For(proxy)
-	if imports.Service(svc.Host) == nil {
+	if imports.Service(svc.Host) == nil && mayUseXDS(server, svc) {
 		return new(effect.Problem("proxyless gRPC client %s no longer receives %s.", workloadName(client), svc.Host).
 			Explain("Such a client has no passthrough.").
 			Next("Import the host in the client's Sidecar, and export it to the client's namespace."))
@@ -97,6 +97,16 @@ func (c *Comparison) proxylessProblem(n *dataplane.Network, client *dataplane.Po
 	return new(effect.Problem("%s requires mutual TLS, but proxyless gRPC client %s sends plaintext.", svc.Host, workloadName(client)).
 		Explain("Such a client has no automatic mTLS.").
 		Next("Add a DestinationRule with the TLS mode ISTIO_MUTUAL for that host."))
+}
+
+// mayUseXDS is false for an address that is not gRPC. Without a sidecar, such a connection depends only on DNS.
+func mayUseXDS(server dependency.Record, svc *mesh.Service) bool {
+	if server.Scheme != "" {
+		return dataplane.Scheme(server.Scheme).IsGRPC()
+	}
+	return slices.ContainsFunc(svc.Ports, func(port mesh.Port) bool {
+		return (server.Port == 0 || port.Number == server.Port) && dataplane.SchemeOf(port.Protocol).IsGRPC()
+	})
 }
 
 // usesMutualTLS accepts the setting of any subset, because routes to subsets are not followed.

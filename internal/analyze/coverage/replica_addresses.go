@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"reflect"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -18,27 +19,74 @@ import (
 // replicaPair has the pod that stands for a workload in the comparison of requests, and a pod in other address ranges.
 type replicaPair struct{ traced, other *dataplane.Pod }
 
+// addressPolicy is one version of an AuthorizationPolicy or NetworkPolicy.
+type addressPolicy struct {
+	ranges   []string // of clients
+	mayGuard func(server *dataplane.Pod) bool
+}
+
 // checkReplicaAddresses reports an edited policy that denies only some pods of a client, because of their addresses.
 func (c *Comparison) checkReplicaAddresses() {
 	for i := range c.edits {
 		ref := c.edits[i].Ref()
-		if ref.Kind != "AuthorizationPolicy" {
+		base, head := c.Base.Mesh.Snapshot.In(ref.Cluster), c.Head.Mesh.Snapshot.In(ref.Cluster)
+		var policies []addressPolicy
+		switch key := keyOf(ref); ref.Kind {
+		case "AuthorizationPolicy":
+			policies = authorizationVersions(snapshot.Find(base.AuthorizationPolicies, key), snapshot.Find(head.AuthorizationPolicies, key))
+		case "NetworkPolicy":
+			policies = networkPolicyVersions(snapshot.Find(base.NetworkPolicies, key), snapshot.Find(head.NetworkPolicies, key))
+		default:
 			continue
 		}
-		before := snapshot.Find(c.Base.Mesh.Snapshot.In(ref.Cluster).AuthorizationPolicies, keyOf(ref))
-		after := snapshot.Find(c.Head.Mesh.Snapshot.In(ref.Cluster).AuthorizationPolicies, keyOf(ref))
-		if before != nil && after != nil && proto.Equal(before.Spec, after.Spec) && before.IsDryRun() == after.IsDryRun() {
-			continue
-		}
-		policies := slices.DeleteFunc([]*authorizationPolicy{before, after}, func(p *authorizationPolicy) bool { return p == nil })
 		if problem := c.deniedReplica(c.Head.In(ref.Cluster), policies); problem != nil {
 			c.gaps.Block("replica-addresses", ref, *problem)
 		}
 	}
 }
 
+// authorizationVersions returns nil if the rules are the same. Either version can be nil.
+func authorizationVersions(before, after *authorizationPolicy) (versions []addressPolicy) {
+	if before != nil && after != nil && proto.Equal(before.Spec, after.Spec) && before.IsDryRun() == after.IsDryRun() {
+		return nil
+	}
+	for _, policy := range []*authorizationPolicy{before, after} {
+		if policy == nil {
+			continue
+		}
+		mayGuard := func(pod *dataplane.Pod) bool {
+			isInScope := policy.Namespace == pod.Namespace || policy.Namespace == pod.Proxy().View.RootNamespace
+			return isInScope && pod.Proxy().Labels.Include(selectorOf(policy))
+		}
+		versions = append(versions, addressPolicy{dataplane.AddressRanges(policy.Spec, "source.ip", "remote.ip"), mayGuard})
+	}
+	return versions
+}
+
+// networkPolicyVersions is like authorizationVersions.
+func networkPolicyVersions(before, after *snapshot.NetworkPolicy) (versions []addressPolicy) {
+	if before != nil && after != nil && reflect.DeepEqual(before.Spec, after.Spec) {
+		return nil
+	}
+	for _, policy := range []*snapshot.NetworkPolicy{before, after} {
+		if policy == nil {
+			continue
+		}
+		version := addressPolicy{mayGuard: func(pod *dataplane.Pod) bool { return pod.Namespace == policy.Namespace }}
+		for _, rule := range policy.Spec.Ingress {
+			for _, peer := range rule.From {
+				if peer.IPBlock != nil {
+					version.ranges = append(append(version.ranges, peer.IPBlock.CIDR), peer.IPBlock.Except...)
+				}
+			}
+		}
+		versions = append(versions, version)
+	}
+	return versions
+}
+
 // deniedReplica returns nil if the versions of a policy treat all pods of each client alike.
-func (c *Comparison) deniedReplica(n *dataplane.Network, policies []*authorizationPolicy) *effect.Message {
+func (c *Comparison) deniedReplica(n *dataplane.Network, policies []addressPolicy) *effect.Message {
 	const maxSearches = 2000 // about a second
 	pairs := c.dividedClients(n, sourceRanges(policies))
 	if len(pairs) == 0 {
@@ -46,7 +94,7 @@ func (c *Comparison) deniedReplica(n *dataplane.Network, policies []*authorizati
 	}
 	searches := 0
 	for _, svc := range n.Services() {
-		if !slices.ContainsFunc(policies, func(p *authorizationPolicy) bool { return mayGuard(n, p, svc) }) {
+		if !slices.ContainsFunc(policies, func(p addressPolicy) bool { return slices.ContainsFunc(n.Backends(svc), p.mayGuard) }) {
 			continue
 		}
 		for _, port := range n.DeclaredPorts(svc) {
@@ -59,7 +107,7 @@ func (c *Comparison) deniedReplica(n *dataplane.Network, policies []*authorizati
 					return new(effect.Problem("the change denies some pods of %s at %s, because of their addresses.",
 						workloadName(pair.other), n.Host(svc)).
 						Explain("For example, pod %s has the address %s.", effect.Wording(pair.other.Name), effect.Wording(pair.other.Address.String())).
-						Next("Allow the addresses of all its pods, or match on its service account."))
+						Next("Allow the addresses of all its pods, or match on its identity or labels."))
 				}
 			}
 		}
@@ -67,9 +115,9 @@ func (c *Comparison) deniedReplica(n *dataplane.Network, policies []*authorizati
 	return nil
 }
 
-func sourceRanges(policies []*authorizationPolicy) (ranges []netip.Prefix) {
+func sourceRanges(policies []addressPolicy) (ranges []netip.Prefix) {
 	for _, policy := range policies {
-		for _, text := range dataplane.AddressRanges(policy.Spec, "source.ip", "remote.ip") {
+		for _, text := range policy.ranges {
 			if prefix, err := netip.ParsePrefix(text); err == nil {
 				ranges = append(ranges, prefix)
 			} else if address, err := netip.ParseAddr(text); err == nil {
@@ -103,13 +151,6 @@ func (c *Comparison) dividedClients(n *dataplane.Network, ranges []netip.Prefix)
 	return pairs
 }
 
-func mayGuard(n *dataplane.Network, policy *authorizationPolicy, svc *dataplane.Service) bool {
-	return slices.ContainsFunc(n.Backends(svc), func(pod *dataplane.Pod) bool {
-		isInScope := policy.Namespace == pod.Namespace || policy.Namespace == pod.Proxy().View.RootNamespace
-		return isInScope && pod.Proxy().Labels.Include(selectorOf(policy))
-	})
-}
-
 // onlyOtherFails reports whether the change denies a request of the other pod, but not the same request of the traced one.
 func (c *Comparison) onlyOtherFails(pair replicaPair, host string, port *mesh.Port) bool {
 	earlier := c.Base.Pod(pair.other.Source())
@@ -136,5 +177,7 @@ func isDenied(n *dataplane.Network, client *dataplane.Pod, r dataplane.Request) 
 		r.Source = client.Source()
 		paths, _ = n.Trace(r) // the network has the client
 	}
-	return slices.ContainsFunc(paths, func(p dataplane.Path) bool { return p.Outcome.Reason == dataplane.DeniedByPolicy })
+	return slices.ContainsFunc(paths, func(p dataplane.Path) bool {
+		return p.Outcome.Reason == dataplane.DeniedByPolicy || p.Outcome.Reason == dataplane.BlockedByNetworkPolicy
+	})
 }

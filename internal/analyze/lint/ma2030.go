@@ -9,6 +9,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/cause"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/sidecaronly"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
@@ -77,8 +78,12 @@ func (p *Pass) routesWithoutWaypoint(view *mesh.View, vs *mesh.VirtualService) {
 		for i := 0; vs.MadeOf != nil && i < len(vs.Origins); i++ { // several HTTPRoutes can share a host
 			objects = append(objects, vs.Origins[i].Object.Ref())
 		}
-		for _, object := range objects {
-			p.Report(result.Finding{Object: object, Message: "routes for " + host + " do not apply to clients in ambient mode", Cause: why})
+		f := result.Finding{Message: "routes for " + host + " do not apply to clients in ambient mode", Cause: why}
+		if sidecaronly.OnlyForwards(vs.Spec, svc) {
+			f.Severity = result.SeverityInfo
+		}
+		for _, f.Object = range objects {
+			p.Report(f)
 		}
 	}
 }

@@ -50,6 +50,12 @@ func routeEffect(spec *networking.VirtualService, svc *mesh.Service, sidecar *me
 	return changes, selectsClient
 }
 
+// OnlyForwards reports whether HTTP routes send the requests of all clients unchanged to their host, which is a Service.
+func OnlyForwards(spec *networking.VirtualService, svc *mesh.Service) bool {
+	hasEffect := func(route *networking.HTTPRoute) bool { return !isPlainHTTP(route, svc) }
+	return svc.Kubernetes && len(spec.GetTcp())+len(spec.GetTls()) == 0 && !slices.ContainsFunc(spec.GetHttp(), hasEffect)
+}
+
 // isPlainHTTP is false for a route with a condition, because the other requests may get 404.
 func isPlainHTTP(route *networking.HTTPRoute, svc *mesh.Service) bool {
 	bare := &networking.HTTPRoute{Name: route.GetName(), Route: route.GetRoute()}

@@ -160,6 +160,7 @@ func (e edits) isDisabledPolicy(f *result.Finding) bool {
 }
 
 // isLostInAmbientMode is false for a Sidecar, which only limits configuration. Its REGISTRY_ONLY setting has a gap of its own.
+// A finding of severity info is a route without any effect.
 func (e edits) isLostInAmbientMode(f *result.Finding) bool {
-	return f.Rule == ruleNeedsWaypoint && e.Summary.ToAmbient > 0 && f.Object.Kind != "Sidecar"
+	return f.Rule == ruleNeedsWaypoint && e.Summary.ToAmbient > 0 && f.Object.Kind != "Sidecar" && f.Severity != result.SeverityInfo
 }

@@ -2,11 +2,13 @@ package input
 
 import (
 	"context"
+	"slices"
 
 	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/install"
 	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/resource/release"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
@@ -102,6 +104,11 @@ func (c *comparison) assumeInSide(ctx context.Context, r *reading, overrides sna
 // releasesIn returns the previous versions of the releases in an overlay. An overlay removes no other release.
 func (r *reading) releasesIn(files *load.Result) *load.Result {
 	previous := &load.Result{}
+	if r.files == nil || r.files.Saved != nil {
+		previous.Releases = slices.DeleteFunc(slices.Clone(files.Releases), func(current release.Release) bool {
+			return current.Harmless&release.Uncompared == 0
+		})
+	}
 	if r.files == nil {
 		return previous
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/Masterminds/semver/v3"
@@ -29,8 +30,8 @@ var injectorDefaults = map[string]string{
 // chartTemplates are the injection templates of the istiod chart. A template of the same name replaces one.
 var chartTemplates = []string{"sidecar", "gateway", "grpc-simple", "grpc-agent", "waypoint", "kube-gateway"}
 
-// readInjector records the injector's values whose effect the model does not predict. The chart's version can be empty.
-func (in *installation) readInjector(values tree, version string) {
+// readInjector records the injector's values whose effect the model does not predict.
+func (in *installation) readInjector(values tree) {
 	in.unmodeled = tree{}
 	for path, standard := range injectorDefaults {
 		// An empty value turns off what a default of "true" turns on.
@@ -45,41 +46,62 @@ func (in *installation) readInjector(values tree, version string) {
 				"The value of " + path + " is not a valid list of ports or CIDR ranges."})
 		}
 	}
+}
+
+// watchInjection records the settings of the istiod chart that decide what is injected. The chart's version can be empty.
+func (in *installation) watchInjection(values tree, version string) {
 	in.watchTemplates(subtree(values, "sidecarInjectorWebhook.templates"))
 	in.watchProxyImage(values, version)
 }
 
 func (in *installation) watchTemplates(templates tree) {
 	for _, name := range slices.Sorted(maps.Keys(templates)) {
-		path := "sidecarInjectorWebhook.templates." + name
-		if slices.Contains(chartTemplates, name) {
-			in.unmodeled[path] = templates[name]
-			continue
+		path, harmless := "sidecarInjectorWebhook.templates."+name, release.Uncompared
+		if !slices.Contains(chartTemplates, name) { // no running pod can use a template that did not exist
+			harmless |= release.Addition
 		}
-		// No running pod can use a template that did not exist.
-		in.watched = append(in.watched, watchedSetting{path, fmt.Sprint(templates[name]), release.Addition,
+		in.watched = append(in.watched, watchedSetting{path, fmt.Sprint(templates[name]), harmless,
 			"The injection template " + path + " is not modeled."})
 	}
 }
 
 // watchProxyImage compares only the minor versions, so that an image from a mirror is not an edit.
+// Istio supports a proxy that is one version behind, so istiod can be upgraded before a pinned image.
 func (in *installation) watchProxyImage(values tree, version string) {
-	const path = "global.proxy.image"
-	istiodTag := cmp.Or(imageref.Tag(text(values, "pilot.image")), text(values, "pilot.tag"), text(values, "global.tag"), version)
-	proxy, istiod := minorRelease(imageref.Tag(text(values, path))), minorRelease(istiodTag)
-	if proxy != "" && istiod != "" && proxy != istiod {
-		in.watched = append(in.watched, watchedSetting{path, proxy + " " + istiod, release.Removal,
-			fmt.Sprintf("%s is a proxy of Istio %s, but istiod has version %s.", path, proxy, istiod)})
+	pilot := merge(values, subtree(values, "pilot"))
+	istiod := minorRelease(cmp.Or(imageref.Tag(text(pilot, "image")), text(pilot, "tag"), text(values, "global.tag"), version))
+	path, tag := "global.proxy.image", imageref.Tag(text(values, "global.proxy.image"))
+	isPinned := tag != ""
+	if !isPinned {
+		path, tag = "global.tag", text(values, "global.tag")
 	}
+	proxy := minorRelease(tag)
+	if proxy == 0 || istiod == 0 {
+		return
+	}
+	setting := watchedSetting{path, strconv.Itoa(proxy), release.Removal,
+		fmt.Sprintf("%s selects a proxy of Istio 1.%d, but istiod has version 1.%d.", path, proxy, istiod)}
+	switch lag := istiod - proxy; {
+	case lag < 0 || lag > 1:
+		setting.value += " " + strconv.Itoa(istiod)
+	case !isPinned:
+		return
+	case lag == 0:
+		setting.harmless |= release.Addition | release.Edit
+	default:
+		setting.harmless |= release.Uncompared
+	}
+	in.watched = append(in.watched, setting)
 }
 
-// minorRelease returns "" unless a tag is an Istio version.
-func minorRelease(tag string) string {
+// minorRelease returns 0 unless a tag is the version of an Istio that has istiod.
+func minorRelease(tag string) int {
+	const firstWithIstiod = 5
 	version, err := semver.NewVersion(tag)
-	if err != nil || version.Major() != 1 || !strings.Contains(tag, ".") {
-		return ""
+	if err != nil || version.Major() != 1 || version.Minor() < firstWithIstiod {
+		return 0
 	}
-	return fmt.Sprintf("1.%d", version.Minor())
+	return int(version.Minor()) //nolint:gosec // an overflow only makes the versions differ
 }
 
 // recordCaptureDefaults copies the mesh-wide capture settings from each injector's ConfigMap to its istiod.

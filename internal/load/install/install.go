@@ -23,14 +23,15 @@ import (
 func Discover(ctx context.Context, r *load.Result, stored Resolved) error {
 	takeGatewayPatches(r)
 	rendered := istiodRevisions(r.Objects)
-	for _, in := range append(takeReleases(r, stored), takeInstallers(r, stored)...) {
+	installations := append(takeReleases(r, stored), takeInstallers(r, stored)...)
+	for _, in := range installations {
 		if err := in.addTo(ctx, r, rendered); err != nil {
 			return err
 		}
 	}
 	resolveEnvironment(r.Objects)
 	recordCaptureDefaults(r.Objects)
-	watchDefaultRevision(r)
+	watchDefaultRevision(r, installations)
 	return nil
 }
 
@@ -82,7 +83,10 @@ func takeReleases(r *load.Result, stored Resolved) []*installation {
 		in.unmodeled = tree{}
 		version := in.resolve(rel.Version)
 		if !strings.HasSuffix(rel.Chart, "cni") && rel.Chart != "ztunnel" { // these often share a values file with istiod
-			in.readInjector(rel.Values, version)
+			in.readInjector(rel.Values)
+		}
+		if rel.Chart == "istiod" || rel.Chart == "istio-discovery" {
+			in.watchInjection(rel.Values, version)
 		}
 		if rel.Patches != "" {
 			in.unmodeled["post-render patches (to apply them, supply the Helm chart with --chart-dir)"] = rel.Patches

@@ -28,6 +28,8 @@ type installation struct {
 	unmodeled   tree // settings that can affect traffic but are not translated, by name
 	watched     []watchedSetting
 	err         error
+
+	defaultRevision string // an IstioOperator's value for the base chart
 }
 
 // resolve returns the Istio version for a declared version or range.

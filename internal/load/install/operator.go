@@ -60,6 +60,7 @@ func (in *installation) fromOperator(spec tree, defaultTag string) error {
 	namespace := cmp.Or(text(values, "global.istioNamespace"), systemNamespace)
 	set(values, "global.istioNamespace", namespace)
 	version := in.resolve(cmp.Or(text(values, "global.tag"), defaultTag))
+	in.defaultRevision = text(values, "defaultRevision")
 	base := chart{release: "istio", namespace: namespace, version: version, values: values}
 
 	if pilot := merge(tree{"enabled": profile.pilot}, subtree(spec, "components.pilot")); truthy(pilot, "enabled") {
@@ -72,7 +73,8 @@ func (in *installation) fromOperator(spec tree, defaultTag string) error {
 			return err
 		}
 		annotateIstiod(manifests, tree{snapshot.IstioctlAnnotation: "true"})
-		in.readInjector(values, version)
+		in.readInjector(values)
+		in.watchInjection(values, version)
 		in.addComponent("pilot", manifests, subtree(pilot, "k8s"))
 	}
 	if err := in.operatorNodeAgents(base, spec); err != nil {

@@ -33,20 +33,26 @@ func (s watchedSetting) addTo(r *load.Result, source result.Ref) {
 
 // watchDefaultRevision watches the value of the base chart that assigns the Gateways without a revision label
 // (Istio pkg/revisions/tag_watcher.go).
-func watchDefaultRevision(r *load.Result) {
+func watchDefaultRevision(r *load.Result, installations []*installation) {
 	const path = "defaultRevision"
-	i := slices.IndexFunc(r.Releases, func(rel release.Release) bool { return rel.Chart == "base" && isIstioChart(&rel) })
-	if i < 0 || !followsDefaultRevision(r.Objects) {
+	var source result.Ref
+	var value string
+	if i := slices.IndexFunc(r.Releases, func(rel release.Release) bool { return rel.Chart == "base" && isIstioChart(&rel) }); i >= 0 {
+		source, value = r.Releases[i].Object, text(merge(tree{path: defaultRevision}, r.Releases[i].Values), path)
+	} else if i := slices.IndexFunc(installations, func(in *installation) bool { return in.defaultRevision != "" }); i >= 0 {
+		source, value = installations[i].source, installations[i].defaultRevision
+	}
+	if source.IsZero() || !followsDefaultRevision(r.Objects) {
 		return
 	}
 	setting := watchedSetting{
-		path: path, value: text(merge(tree{path: defaultRevision}, r.Releases[i].Values), path), harmless: release.Addition | release.Removal,
+		path: path, value: value, harmless: release.Addition | release.Removal,
 		reason: "defaultRevision selects the istiod of each Gateway without an istio.io/rev label, and that move is not modeled.",
 	}
 	if slices.Equal(istiodRevisions(r.Objects), []string{setting.value}) {
 		setting.harmless |= release.Edit
 	}
-	setting.addTo(r, r.Releases[i].Object)
+	setting.addTo(r, source)
 }
 
 // followsDefaultRevision reports whether neither a label nor the tag "default" assigns one of Istio's Gateways to a revision.

@@ -130,6 +130,17 @@ func templateDocument(doc *source.Document, enclosing string) document {
 	return found
 }
 
+// withPortDefaults fills in what the API server does, so that spelling out a default is not an edit.
+func withPortDefaults(port any) any {
+	written, isMap := port.(map[string]any)
+	if !isMap {
+		return port
+	}
+	complete := map[string]any{"protocol": "TCP", "targetPort": written["port"]}
+	maps.Copy(complete, written)
+	return complete
+}
+
 func decodedDocuments(doc *source.Document, content any) (docs []document) {
 	fields, _ := content.(map[string]any)
 	add := func(r role, significant ...any) {
@@ -145,7 +156,7 @@ func decodedDocuments(doc *source.Document, content any) (docs []document) {
 		spec, _ := fields["spec"].(map[string]any)
 		ports, _ := spec["ports"].([]any)
 		for _, port := range append(ports, nil) { // a Service does not need ports
-			add(servicePort, istioMetadata(fields), spec["selector"], spec["externalName"], spec["clusterIP"] == "None", port)
+			add(servicePort, istioMetadata(fields), spec["selector"], spec["externalName"], spec["clusterIP"] == "None", withPortDefaults(port))
 		}
 	case doc.Kind == "Namespace" && doc.Group == "":
 		if settings := istioMetadata(fields); len(settings) > 0 {

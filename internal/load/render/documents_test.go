@@ -48,6 +48,15 @@ func TestCanonicalTemplate(t *testing.T) {
 	}
 }
 
+func FuzzEditedKinds(f *testing.F) {
+	f.Add("-n {{ .Release.Namespace }} job/a vs/b --wait]")
+	f.Fuzz(func(t *testing.T, arguments string) {
+		if kinds := editedKinds("vs/web " + arguments); len(kinds) == 0 || kinds[0] != "vs" {
+			t.Errorf("got %q", kinds)
+		}
+	})
+}
+
 func FuzzScriptDocuments(f *testing.F) {
 	f.Add("kubectl apply -f - <<EOF\napiVersion: v1\nkind: Service\nspec: {ports: [1]}\nEOF\necho 'a\n'")
 	f.Fuzz(func(t *testing.T, script string) {

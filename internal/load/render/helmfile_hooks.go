@@ -18,9 +18,28 @@ var (
 	kubectlApply = regexp.MustCompile(`\bkubectl\b[^;&|\n]*?[\s\[](apply|create)\s`)
 	manifestFlag = regexp.MustCompile(`\s(?:-f|-k|--filename|--kustomize)[\s=]+["']?([^\s"';\]]+)`)
 	// harmlessKind matches the resources that hooks often clean up, and that route no request.
-	harmlessKind = regexp.MustCompile(`(?i)(^|\s)(jobs?|cronjobs?|pods?|po|secrets?|configmaps?|cm|pvcs?|` +
-		`persistentvolume\w*|storageclass\w*)(\.\w+)?([\s/\]]|$)`)
+	harmlessKind = regexp.MustCompile(`(?i)^(jobs?|cronjobs?|pods?|po|secrets?|configmaps?|cm|pvcs?|persistentvolume\w*|storageclass\w*|` +
+		`pdb|poddisruptionbudgets?|hpa|horizontalpodautoscalers?|servicemonitors?|prometheusrules?)(\.[\w.]+)?$`)
+	// optionWithValue matches the options that can precede the resources, and whose value is the next word.
+	optionWithValue = regexp.MustCompile(`(^|\s)(-[nlf]|--(namespace|selector|filename|context|timeout|type))\s+({{.*?}}|\S+)`)
 )
+
+// editedKinds returns the kinds in the arguments of a kubectl command, which has "KIND,KIND NAME" or "KIND/NAME KIND/NAME".
+func editedKinds(arguments string) (kinds []string) {
+	for word := range strings.FieldsSeq(optionWithValue.ReplaceAllString(arguments, "")) {
+		kind, _, hasName := strings.Cut(strings.Trim(word, `"']`), "/")
+		switch {
+		case strings.HasPrefix(word, "-") && len(kinds) > 0:
+			return kinds
+		case strings.HasPrefix(word, "-"):
+		case hasName:
+			kinds = append(kinds, kind)
+		case len(kinds) == 0:
+			return strings.Split(kind, ",")
+		}
+	}
+	return kinds
+}
 
 // recordHook records a helmfile hook, which is never run.
 func (s *step) recordHook(hook any) {
@@ -29,7 +48,10 @@ func (s *step) recordHook(hook any) {
 	events, _ := fields["events"].([]any)
 	isForInstall := func(event any) bool { return !strings.HasSuffix(fmt.Sprint(event), "uninstall") }
 	onlyCleansUp := len(events) > 0 && !slices.ContainsFunc(events, isForInstall)
-	mayAffectTraffic := func(match []string) bool { return !harmlessKind.MatchString(match[1]) }
+	mayAffectTraffic := func(match []string) bool {
+		kinds := editedKinds(match[1])
+		return len(kinds) == 0 || slices.ContainsFunc(kinds, func(kind string) bool { return !harmlessKind.MatchString(kind) })
+	}
 	switch {
 	case changesMesh.MatchString(commandLine):
 		s.dependsOn(effect.Problem("a hook that configures Istio changed, but mesh-audit does not run hooks."), hook)

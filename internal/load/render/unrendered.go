@@ -153,9 +153,18 @@ func (in *installation) directories() (dirs []source.Path) {
 	return dirs
 }
 
+// valuesDirectories are the usual subdirectories of a chart for the values of its environments.
+var valuesDirectories = []string{"values", "env", "envs", "environments"}
+
 func (in *installation) mayHaveValues(file source.Path) bool {
 	name := file.Base()
-	isBeside := slices.ContainsFunc(in.directories(), func(dir source.Path) bool { return dir.Key() == file.Dir().Key() })
+	home := file.Dir()
+	if slices.Contains(valuesDirectories, home.Base()) && helm.IsChart(home.Dir()) {
+		home = home.Dir()
+	}
+	isBeside := slices.ContainsFunc(in.directories(), func(dir source.Path) bool {
+		return dir.Key() == file.Dir().Key() || dir.Key() == home.Key()
+	})
 	if !isBeside || !IsManifestName(name) || name[0] == '.' || name == "values.schema.json" {
 		return false
 	}

@@ -1,6 +1,8 @@
 package mesh
 
 import (
+	"net/netip"
+
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
@@ -26,4 +28,31 @@ func (p *Proxy) CaptureAnnotations() map[string]string {
 		return p.Pod.Annotations
 	}
 	return labels.Merge(p.View.CaptureDefaults, p.Pod.Annotations)
+}
+
+// The cluster IPs that Services of manifests get, in the primary cluster or a remote one.
+var firstSynthesized, lastSynthesized = netip.MustParseAddr("10.97.0.0"), netip.MustParseAddr("10.163.255.255")
+
+// synthesizedAddresses returns the addresses of the Services and pods that no cluster has assigned.
+func synthesizedAddresses(snap *snapshot.Snapshot) map[netip.Addr]bool {
+	addresses := map[netip.Addr]bool{}
+	for _, cluster := range snap.Clusters() {
+		for i := range cluster.Services {
+			svc := &cluster.Services[i]
+			if svc.Spec == nil || svc.Created > 0 {
+				continue
+			}
+			if address, _ := netip.ParseAddr(svc.Spec.ClusterIP); firstSynthesized.Less(address) && address.Less(lastSynthesized) {
+				addresses[address] = true
+			}
+		}
+		for i := range cluster.Pods {
+			for _, ip := range cluster.Pods[i].IPs {
+				if address, err := netip.ParseAddr(ip); err == nil && cluster.Pods[i].Assumed {
+					addresses[address] = true
+				}
+			}
+		}
+	}
+	return addresses
 }

@@ -123,6 +123,9 @@ func viewOf(snap *snapshot.Snapshot, istiod *snapshot.Istiod) *View {
 		Istiod: istiod, Revision: DefaultRevision, filter: DefaultRevision, CaptureDefaults: captureDefaultsOf(istiod),
 		Namespace: systemDefault, Domain: "cluster.local", Cluster: defaultCluster, versionTests: &versionTests{},
 	}
+	if len(view.CaptureDefaults) > 0 {
+		view.Synthesized = synthesizedAddresses(snap)
+	}
 	env := map[string]string{}
 	if istiod != nil {
 		env = valuesOf(istiod.Env)

@@ -5,6 +5,7 @@
 package mesh
 
 import (
+	"net/netip"
 	"strconv"
 
 	meshconfig "istio.io/api/mesh/v1alpha1"
@@ -44,6 +45,8 @@ type View struct {
 	RootNamespace  string
 	// CaptureDefaults are the mesh-wide defaults of the pod annotations that control traffic capture. It omits the chart's own.
 	CaptureDefaults map[string]string
+	// Synthesized has the addresses that cannot be compared with the ranges of CaptureDefaults. It is nil without such defaults.
+	Synthesized map[netip.Addr]bool
 
 	KeySetBytes int    // length of a key set that istiod fetches; 0: that of its placeholder
 	Whole       bool   // what the input lacks is not elsewhere

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 )
 
 type placedHost struct{ place, host string }
@@ -20,21 +21,45 @@ func PodOrdinal(host string) (ordinal int, service string, isPod bool) {
 	return ordinal, service, err == nil
 }
 
+// hostLists groups the hosts of a value. In a file, each key has its own list.
+type hostLists struct {
+	isFile bool
+	byKey  map[string][]string
+
+	line int // of the last host
+	key  string
+}
+
+// add ignores the digits in a key, so that server.1 and server.2 are one list. The items of all sequences are one list too.
+func (l *hostLists) add(v value, host string) {
+	if l.isFile && (l.byKey == nil || v.line != l.line) {
+		l.line, l.key = v.line, ""
+		if v.adjacent {
+			l.key = strings.Join(strings.FieldsFunc(v.setting, unicode.IsDigit), "")
+		}
+	}
+	if l.byKey == nil {
+		l.byKey = map[string][]string{}
+	}
+	l.byKey[l.key] = append(l.byKey[l.key], host)
+}
+
 // addFirstPods records which of the hosts in a value are alternatives for each other.
-func (s *scanner) addFirstPods(place, value string, hosts []string) {
+func (s *scanner) addFirstPods(place, value string, lists map[string][]string) {
 	isPod := func(host string) bool {
 		_, _, ok := PodOrdinal(host)
 		return ok
 	}
-	if !slices.ContainsFunc(hosts, isPod) {
-		return
-	}
-	if place != Args {
-		s.addPodList(place, hosts)
-		return
-	}
-	for _, text := range valuesByOption(value) {
-		s.addPodList(place, slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return !strings.Contains(text, host) }))
+	for _, hosts := range lists {
+		switch {
+		case !slices.ContainsFunc(hosts, isPod):
+		case place != Args:
+			s.addPodList(place, hosts)
+		default:
+			for _, text := range valuesByOption(value) {
+				s.addPodList(place, slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return !strings.Contains(text, host) }))
+			}
+		}
 	}
 }
 

@@ -24,8 +24,8 @@ type Address struct {
 	HostSetting bool
 	// URLScheme is the scheme of a URL, such as amqp or ws, if it shows more about the protocol than Scheme does.
 	URLScheme string
-	// FirstPod is set if the host is a StatefulSet's pod. It is 1 more than the lowest ordinal that the same variable or option
-	// names for that Service. If several name the host, it is the highest such number.
+	// FirstPod is set if the host is a StatefulSet's pod. It is 1 more than the lowest ordinal that the same variable, option
+	// or key names for that Service. If several name the host, it is the highest such number.
 	FirstPod int
 }
 

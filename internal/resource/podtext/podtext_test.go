@@ -115,6 +115,21 @@ func FuzzInPod(f *testing.F) {
 	})
 }
 
+// FuzzPodLists checks that no other option is an alternative for the pod that an option names.
+func FuzzPodLists(f *testing.F) {
+	f.Add("--seeds db-0.db:7000,db-1.db:7000 db:7000 -x=db-.db db-99999999999999999999.db")
+	f.Fuzz(func(t *testing.T, text string) {
+		if strings.Contains(strings.ToLower(text), "--reader") {
+			t.Skip("it extends the same list")
+		}
+		found := inContainer(corev1.Container{Args: []string{text, "\n--reader=http://db-7.db:7000"}})
+		hasAlternative := func(a Address) bool { return a.Host == "db-7.db" && !a.Weak && a.FirstPod != 8 }
+		if slices.ContainsFunc(found, hasAlternative) {
+			t.Errorf("got %v", found)
+		}
+	})
+}
+
 func TestAnnotationsAreWeak(t *testing.T) {
 	annotations := map[string]string{"vault.hashicorp.com/service": "https://vault.secrets:8200", "owner": "billing"}
 	found := InPod(&corev1.PodSpec{}, annotations, "shop")

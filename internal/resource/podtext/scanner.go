@@ -38,6 +38,9 @@ var (
 		"image", "topic", "queue", "user", "username", "password", "secret", "token", "key", "service_name",
 		"prefix", "suffix", "limit", "weight", "label", "tag", "_id", "subject", "channel", "group", "version",
 	}
+	// serverSuffixes name a server only if the value is a URL.
+	serverSuffixes = []string{"api", "api_base", "apibase", "backend", "upstream", "webhook", "service"}
+
 	listedWords = []string{
 		"no_proxy", "noproxy", "nonproxy", "allow", "origin", "cors", "audience", "advertise", "redirect", "callback", "public",
 		"xmlns", "_scope", "_claim", "entity_id",
@@ -84,7 +87,7 @@ func (s *scanner) scan(place, setting, value string, siblings map[string]string)
 	values := valuesIn(strings.ToLower(setting), value)
 	lines := sync.OnceValue(func() []fileLine { return describeLines(value) })
 	ports := sync.OnceValue(func() map[scopedSetting]int { return pairedPorts(values) })
-	var hosts []string
+	lists := hostLists{isFile: isFile}
 	for v := range values {
 		a, ok := parseAddress(v.word)
 		qualified := strings.Contains(a.Host, ".svc") || !isFile && strings.Contains(a.Host, ".")
@@ -97,7 +100,8 @@ func (s *scanner) scan(place, setting, value string, siblings map[string]string)
 		mayBePublic := a.Port == 0 && strings.Contains(a.Host, ".") && !strings.Contains(a.Host, ".svc")
 		if isFile && a.Scheme != "" && mayBePublic {
 			line := lines()[v.line]
-			a.HostSetting = a.HostSetting && !line.isInLinks || line.isUpstream
+			isServer := a.HostSetting || v.adjacent && hasSuffix(v.setting, serverSuffixes)
+			a.HostSetting = isServer && !line.isInLinks || line.isUpstream
 		}
 		_, isHost := cutHostSuffix(v.setting)
 		if a.Port == 0 && a.Scheme == "" && v.adjacent && (isHost || v.setting == shortHostOption) {
@@ -119,10 +123,10 @@ func (s *scanner) scan(place, setting, value string, siblings map[string]string)
 				a.Port = defaultPort(setting, a.Scheme, siblings)
 			}
 			s.add(a)
-			hosts = append(hosts, a.Host)
+			lists.add(v, a.Host)
 		}
 	}
-	s.addFirstPods(place, value, hosts)
+	s.addFirstPods(place, value, lists.byKey)
 }
 
 // defaultPort returns the port of an address that has none, or 0. DB_PORT supplies that of DB_HOST, and might supply that of DB_URL.

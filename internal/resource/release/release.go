@@ -86,6 +86,8 @@ const (
 	Addition Changes = 1 << iota
 	Removal
 	Edit
+	// Uncompared is any value, if the base is a cluster or snapshot. Those do not show the earlier value.
+	Uncompared
 )
 
 // ChangesHarmlessly reports whether the difference between two revisions is one of a release's Harmless changes.

@@ -86,8 +86,9 @@ func ClusterDomainOf(args []string) string {
 }
 
 // ProxyArgs returns the arguments that show a proxy container's role. The ztunnel image needs none (ztunnel src/main.rs).
+// Vendors extend its name, as in ztunnel-fips.
 func ProxyArgs(image string, args []string) []string {
-	if len(args) <= 1 && imageref.Name(image) == result.Ztunnel {
+	if len(args) <= 1 && strings.Contains(imageref.Name(image), result.Ztunnel) {
 		return []string{"proxy", result.Ztunnel}
 	}
 	return args

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
 )
 
@@ -129,12 +130,37 @@ func ProxyUser(p *mesh.Proxy) string { return cmp.Or(p.Pod.Startup, &noStartup).
 
 // capturesOutbound follows the order of the iptables rules, in which exclusions come first.
 func capturesOutbound(p *mesh.Proxy, annotations map[string]string, to netip.AddrPort) bool {
-	if to.Addr().IsLoopback() || p.Metadata.Interception == interceptionNone ||
-		hasPort(annotations[excludeOutboundPorts], to.Port()) || hasAddress(annotations[excludeOutboundRanges], to.Addr()) {
+	isIgnored := func(key string) bool {
+		return p.View != nil && IgnoresDefaultRanges(p.View, key, to.Addr()) && annotations[key] == p.View.CaptureDefaults[key]
+	}
+	isExcluded := hasAddress(annotations[excludeOutboundRanges], to.Addr()) && !isIgnored(excludeOutboundRanges)
+	if to.Addr().IsLoopback() || p.Metadata.Interception == interceptionNone || isExcluded ||
+		hasPort(annotations[excludeOutboundPorts], to.Port()) {
 		return false
 	}
 	ranges, set := annotations[includeOutboundRanges]
-	return !set || hasAddress(ranges, to.Addr()) || hasPort(annotations[includeOutboundPorts], to.Port())
+	return !set || hasAddress(ranges, to.Addr()) || isIgnored(includeOutboundRanges) || hasPort(annotations[includeOutboundPorts], to.Port())
+}
+
+// IgnoresDefaultRanges reports whether the mesh-wide default of an annotation makes an address bypass the sidecars only because
+// that address is synthesized. The real address is assumed to be captured, as in any mesh that works.
+func IgnoresDefaultRanges(view *mesh.View, annotation string, address netip.Addr) bool {
+	if !view.Synthesized[address] {
+		return false
+	}
+	ranges := view.CaptureDefaults[annotation]
+	switch annotation {
+	case excludeOutboundRanges:
+		return hasAddress(ranges, address) && !hasAddress(ranges, netip.IPv4Unspecified())
+	case includeOutboundRanges:
+		return !hasAddress(ranges, address) && slices.ContainsFunc(splitList(ranges), mightHaveServices)
+	}
+	return false
+}
+
+func mightHaveServices(cidr string) bool {
+	prefix, err := netip.ParsePrefix(cidr)
+	return err == nil && !prefix.IsSingleIP() && naming.MightBeInCluster(prefix.Addr())
 }
 
 // CapturesInbound applies excludeInboundPorts only if all ports are included.
