@@ -57,7 +57,9 @@ func (s *scanner) addFirstPods(place, value string, lists map[string][]string) {
 			s.addPodList(place, hosts)
 		default:
 			for _, text := range valuesByOption(value) {
-				s.addPodList(place, slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return !strings.Contains(text, host) }))
+				names := strings.FieldsFunc(text, endsName)
+				isElsewhere := func(host string) bool { return !slices.Contains(names, host) && !slices.Contains(names, host+".") }
+				s.addPodList(place, slices.DeleteFunc(slices.Clone(hosts), isElsewhere))
 			}
 		}
 	}
