@@ -9,18 +9,19 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/cause"
+	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // weighGuesses is the only place where an assumption about the input changes a finding. The finding names each assumption
-// that it rests on, and stays an error only if that is an assumed gateway. Rules report the severity for a complete mesh.
+// that it rests on, and stays an error only if that is an undisputed gateway. Rules report the severity for a complete mesh.
 func (p *Pass) weighGuesses(f *finding) {
 	if f.Assumed || f.affectsOnly(isAssumedSidecar) {
 		f.markAssumed()
 	}
-	unproven := cmp.Or(p.assumedChartNote(f), p.assumedAbsenceNote(f), f.guessedSidecarNote())
+	unproven := cmp.Or(p.assumedChartNote(f), p.assumedAbsenceNote(f), f.guessedSidecarNote(), p.disputedGatewayNote(f))
 	f.Unproven = f.Unproven || unproven != ""
 	hasUserSeverity := p.severities[f.Rule] != ""
 	if unproven != "" && !hasUserSeverity {
@@ -108,6 +109,29 @@ func (p *Pass) assumedGatewayNote(f *finding) string {
 	return "Gateway workload " + slices.Min(names) + " is assumed, because the input lacks its pods."
 }
 
+// disputedGatewayNote returns "" unless a gateway has several placeholders, and only some of them show the finding.
+func (p *Pass) disputedGatewayNote(f *finding) string {
+	failsForAll := map[string]bool{} // by gateway
+	for g := range f.touched {
+		if !p.isAssumedGateway(g) || p.Proxy(g).Pod.Labels[placeholder.ReadingLabel] == "" {
+			return ""
+		}
+		failsForAll[p.Proxy(g).Pod.Labels[placeholder.ReadingLabel]] = true
+	}
+	if len(failsForAll) == 0 {
+		return ""
+	}
+	for g, proxy := range p.gateways() {
+		if _, isAffected := f.touched[g]; !isAffected {
+			delete(failsForAll, proxy.Pod.Labels[placeholder.ReadingLabel])
+		}
+	}
+	if len(failsForAll) > 0 {
+		return ""
+	}
+	return "The routes disagree about their gateway, so another route might be the wrong one."
+}
+
 func (p *Pass) isAssumedGateway(g *result.Group) bool {
 	return g.Kind == result.Router && p.Proxy(g).Pod.Placeholder()
 }
@@ -115,8 +139,8 @@ func (p *Pass) isAssumedGateway(g *result.Group) bool {
 // assumedChartNote returns "" unless the finding involves a chart that was rendered with assumed values.
 func (p *Pass) assumedChartNote(f *finding) string {
 	for _, chart := range p.assumedCharts() {
-		if placeholder := chart.placeholderIn(f); placeholder != "" {
-			return fmt.Sprintf("%s is a placeholder for a Helm value of %s that is secret or not in the input.", placeholder, refText(chart.Object))
+		if value := chart.placeholderIn(f); value != "" {
+			return fmt.Sprintf("%s is a placeholder for a Helm value of %s that is secret or not in the input.", value, refText(chart.Object))
 		}
 		if chart.hasOnlyPlaceholders() || !p.involves(f, chart) {
 			continue
@@ -151,9 +175,9 @@ func (c assumedChart) hasOnlyPlaceholders() bool {
 // placeholderIn returns the placeholder that a finding quotes as a name, label or port, or "".
 func (c assumedChart) placeholderIn(f *finding) string {
 	const minLength = 5 // a shorter one is a count or weight, which any finding can contain
-	for _, placeholder := range c.Facts {
-		if c.hasOnlyPlaceholders() && len(placeholder) >= minLength && strings.Contains(f.Message+" "+f.Cause, placeholder) {
-			return placeholder
+	for _, value := range c.Facts {
+		if c.hasOnlyPlaceholders() && len(value) >= minLength && strings.Contains(f.Message+" "+f.Cause, value) {
+			return value
 		}
 	}
 	return ""
