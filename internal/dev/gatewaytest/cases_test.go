@@ -69,11 +69,7 @@ func TestRule(t *testing.T) {
 	tuned := publicGateway("80") + patch("resources: {limits: {memory: 2Gi}}")
 	generated := strings.Replace(meshtest.Object("Gateway", "mesh-edge/other", "gatewayClassName: istio",
 		"listeners: [{name: http, port: 80, protocol: HTTP}]"), "networking.istio.io", "gateway.networking.k8s.io", 1)
-	for _, c := range []struct {
-		name, base, head string
-		want             int
-		text             string
-	}{
+	checkCases(t, []testCase{
 		{"first route", "", web, passes, "now succeed"},
 		{"broken first route", "", wrongPort, fails, "web.example.com"},
 		{"first route beside the pods", pods + balancer("ingress", "port: 80"), pods + balancer("ingress", "port: 80") + web, passes, ""},
@@ -118,7 +114,19 @@ func TestRule(t *testing.T) {
 		{"partial Deployment", tuned + web, tuned, fails, "gateway outer/ingress"},
 		{"added partial Deployment", web + publicGateway("80"), web + tuned, passes, "can only patch"},
 		{"edited partial Deployment", tuned + web, publicGateway("80") + patch("env: [{name: A, value: b}]") + web, incomplete, "can only patch"},
-	} {
+	})
+}
+
+// testCase has the manifests beside apps, and the exit code and a text of their comparison.
+type testCase struct {
+	name, base, head string
+	want             int
+	text             string
+}
+
+func checkCases(t *testing.T, cases []testCase) {
+	t.Helper()
+	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			status, report := diff(t, apps+c.base, apps+c.head, "--all")
 			if status != c.want || !strings.Contains(strings.Join(strings.Fields(report), " "), c.text) {

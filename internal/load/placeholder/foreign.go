@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/utils/ptr"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
@@ -44,6 +45,32 @@ func (x *index) foreignResources() map[snapshot.Key]bool {
 		foreign[route] = !served[route]
 	}
 	return foreign
+}
+
+// OtherControllerLabel marks the pods of an assumed Gateway API Gateway that might not be Istio's.
+const OtherControllerLabel = "mesh-audit/gateway-controller-unknown"
+
+// suggestsOtherController reports whether the NetworkPolicies of an existing or new route admit an address range or some gateway,
+// but not the pods that istiod would deploy. Other controllers use a cloud load balancer, or run proxies in their own namespace.
+func (f *fit) suggestsOtherController() bool {
+	seen := sets.New[destination]()
+	for _, e := range []*evidence{f.before(), f.after()} {
+		for _, route := range f.routesIn(e) {
+			for _, to := range route.destinations {
+				if !seen.Has(to) && f.admitsOnlyOtherGateways(e.backendPort(to)) {
+					return true
+				}
+				seen.Insert(to)
+			}
+		}
+	}
+	return false
+}
+
+func (f *fit) admitsOnlyOtherGateways(port backendPort) bool {
+	selected := f.admittedPeers(port.network, port.number).admitted.filter(func(id identity) bool { return len(id) > 0 })
+	admitsOthers := slices.ContainsFunc(selected, identity.isNamedLikeGateway) || slices.ContainsFunc(port.network, (*guard).hasAddressRange)
+	return admitsOthers && len(f.intersect(identities{f.known}, selected)) == 0
 }
 
 // dropForeignRoutes removes the routes that Istio serves in neither revision, so that they and their backends cannot block

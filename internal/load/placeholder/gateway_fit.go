@@ -39,10 +39,17 @@ type passage struct {
 }
 
 func (p *gatewayPlan) newFit(gateways []snapshot.Key, known identity) *fit {
-	home := known.exact(attribute{kind: namespaceName})
 	f := &fit{gatewayPlan: p, gateways: gateways, known: known, cache: map[string]restriction{}}
-	f.isExcluded = func(namespace string) bool {
-		return namespace != home && (p.before().applications.Has(namespace) || p.after().applications.Has(namespace))
+	f.homes = sets.New(known.exact(attribute{kind: namespaceName}))
+	f.ownNames = sets.New[string]()
+	for _, c := range known {
+		f.ownNames.Insert(c.pattern)
+	}
+	for _, key := range gateways {
+		f.ownNames.Insert(key.Namespace)
+	}
+	f.isApplication = func(namespace string) bool {
+		return p.before().applications.Has(namespace) || p.after().applications.Has(namespace)
 	}
 	f.labelsOf = func(namespace string) map[string]string {
 		for _, x := range []*index{p.base, p.head} {
@@ -254,7 +261,7 @@ func (f *fit) applyRuleEdits(to destination) {
 			continue
 		}
 		for _, rule := range g.istio.GetRules() {
-			if requests := requestsOf(rule); !checked.Has(requests) && len(rule.GetFrom()) > 0 {
+			if requests := requestsOf(rule); !checked.Has(requests) && namesSources(rule) {
 				checked.Insert(requests)
 				f.narrow(f.authorized(after.istio, after.number, requests), f.authorized(before.istio, before.number, requests).admitted)
 			}

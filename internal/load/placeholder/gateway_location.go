@@ -50,6 +50,9 @@ func (p *gatewayPlan) locate(x *index, g gateway, services []*corev1.Service) (w
 	guess.account = cmp.Or(guess.account, name)
 
 	f := p.newFit(own, known.identity())
+	if known.namespace == "" {
+		f.addHomes(g, role)
+	}
 	f.solve(p.editedSelectors(known.labels))
 	if !p.isComparison {
 		f.readings = []identities{slices.Concat(f.readings...)}
@@ -70,13 +73,38 @@ func (p *gatewayPlan) locate(x *index, g gateway, services []*corev1.Service) (w
 	return workloads
 }
 
+// The values of the label "istio" on the gateways of istioctl's profiles, of the Helm guides and of AKS.
+var (
+	profileRoles = []string{"ingressgateway", "egressgateway", "eastwestgateway"}
+	chartRoles   = []string{"ingress", "egress"}
+)
+
+const aksRole = "aks-istio-ingressgateway"
+
+// correctedSelectors replaces each Gateway of the base that misspells the label of a profile's gateway, if the change corrects it.
+// The misspelled selector never had pods.
+func (p *gatewayPlan) correctedSelectors() []gateway {
+	gateways := slices.Clone(p.base.gateways)
+	for i, old := range gateways {
+		role := old.spec.GetSelector()["istio"]
+		corrects := func(now gateway) bool {
+			corrected := now.spec.GetSelector()["istio"]
+			return now.key == old.key && corrected != role && slices.Contains(profileRoles, corrected) && snapshot.Nearly(role, corrected)
+		}
+		if at := slices.IndexFunc(p.head.gateways, corrects); at >= 0 && !matchesAny(p.base.proxyLabels, old.spec.GetSelector()) {
+			gateways[i].spec = p.head.gateways[at].spec
+		}
+	}
+	return gateways
+}
+
 // conventionalPods guesses from the names that Istio's charts use. The account is empty if they suggest none.
 func (x *index) conventionalPods(g gateway) (role string, w gatewayWorkload) {
 	selector := g.spec.GetSelector()
 	role = cmp.Or(selector["istio"], selector["app"], selector["app.kubernetes.io/name"], selector[gatewayNameLabel])
 	role = strings.TrimPrefix(role, "istio-")
 	w.name = cmp.Or(selector["app"], role)
-	if slices.Contains([]string{"ingressgateway", "egressgateway", "eastwestgateway"}, role) {
+	if slices.Contains(profileRoles, role) {
 		w.name, w.account = "istio-"+role, "istio-"+role+"-service-account"
 		w.labels = map[string]string{"app": w.name, "istio": role}
 	}
@@ -87,7 +115,7 @@ func (x *index) conventionalPods(g gateway) (role string, w gatewayWorkload) {
 	isBackend := func(r reference) bool { return r.service.Namespace == own }
 	isWithApplication := len(x.podLabels[own]) > 0 || slices.ContainsFunc(x.references, isBackend)
 	switch {
-	case strings.HasPrefix(role, "aks-istio-ingressgateway"):
+	case strings.HasPrefix(role, aksRole):
 		w.namespace = "aks-istio-ingress"
 	case isWithApplication && !x.control.gatewaysByNamespace:
 		w.namespace = x.control.namespace
@@ -134,8 +162,8 @@ func (p *gatewayPlan) committedPods(g gateway, own []snapshot.Key, known gateway
 	w = gatewayWorkload{name: ref.Name, committed: o.Obj}
 	w.gatewayPods = gatewayPods{namespace: ref.Namespace, account: cmp.Or(pod.Spec.ServiceAccountName, "default"), labels: pod.Labels}
 	f := p.newFit(own, known.identity())
-	isExcluded := f.isExcluded
-	f.isExcluded = func(namespace string) bool { return namespace != ref.Namespace && isExcluded(namespace) }
+	f.homes.Insert(ref.Namespace)
+	f.ownNames.Insert(ref.Namespace)
 	f.checkCommitted(ref, w.identity())
 	return w, true
 }

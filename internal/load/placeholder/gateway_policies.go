@@ -33,6 +33,12 @@ func (g *guard) selects(pod map[string]string) bool {
 	return err == nil && selector.Matches(labels.Set(pod))
 }
 
+func (g *guard) hasAddressRange() bool {
+	return slices.ContainsFunc(g.network.Ingress, func(rule k8snetworkingv1.NetworkPolicyIngressRule) bool {
+		return slices.ContainsFunc(rule.From, func(peer k8snetworkingv1.NetworkPolicyPeer) bool { return peer.IPBlock != nil })
+	})
+}
+
 // hbonePort receives all connections to a pod in ambient mode.
 const hbonePort = 15008
 
@@ -84,7 +90,7 @@ func (u universe) selected(kind attributeKind, selector *metav1.LabelSelector) i
 		if r.Operator == metav1.LabelSelectorOpIn || r.Operator == metav1.LabelSelectorOpExists {
 			set = u.intersect(set, matching)
 		} else {
-			set = u.without(set, matching)
+			set = u.without(set, matching.filter(mayMeanGateway))
 		}
 	}
 	return set
@@ -107,11 +113,23 @@ const anyRequest = "*"
 
 // requestsOf identifies the conditions of a rule other than its sources. It returns "" if there are none.
 func requestsOf(rule *security.Rule) string {
-	if len(rule.GetTo())+len(rule.GetWhen()) == 0 {
+	conditions := slices.DeleteFunc(slices.Clone(rule.GetWhen()), testsSource)
+	if len(rule.GetTo())+len(conditions) == 0 {
 		return ""
 	}
-	text, _ := json.Marshal([]any{rule.GetTo(), rule.GetWhen()}) // it was decoded from JSON
+	text, _ := json.Marshal([]any{rule.GetTo(), conditions}) // it was decoded from JSON
 	return string(text)
+}
+
+// sourceKeys has the parser for each condition key that tests a client's identity.
+var sourceKeys = map[string]func(string) identity{
+	"source.principal": parsePrincipal, "source.serviceAccount": parseAccount, "source.namespace": parseNamespace,
+}
+
+func testsSource(c *security.Condition) bool { return sourceKeys[c.GetKey()] != nil }
+
+func namesSources(rule *security.Rule) bool {
+	return len(rule.GetFrom()) > 0 || slices.ContainsFunc(rule.GetWhen(), testsSource)
 }
 
 // authorized returns the gateways from which AuthorizationPolicies accept some requests to a port. See requestsOf.
@@ -141,7 +159,7 @@ func (u universe) authorized(guards []*guard, port int32, requests string) (r re
 	return r
 }
 
-// mayMeanGateway is false for the source of a DENY rule that names some other client. Otherwise, no such rule could pass a check.
+// mayMeanGateway is false if a rule shuts out some other client by name. Otherwise, no such rule could pass a check.
 func mayMeanGateway(source identity) bool {
 	return source.isNamedLikeGateway() || !source.mentions(func(pattern string) bool { return pattern != "*" })
 }
@@ -154,36 +172,41 @@ func isForOtherPorts(rule *security.Rule, port int32) bool {
 	return port != 0 && len(rule.GetTo()) > 0 && !slices.ContainsFunc(rule.GetTo(), mayMatch)
 }
 
-// sourcesOf returns the gateways that a rule can match. With isCertain, it omits the sources that also need an address or a token.
-func (u universe) sourcesOf(rule *security.Rule, isCertain bool) (all identities) {
+// sourcesOf returns the gateways that a rule can match. For a DENY rule, it omits the sources that also need an address or a token.
+func (u universe) sourcesOf(rule *security.Rule, isDenial bool) (all identities) {
+	limit := func(set identities, parse func(string) identity, included, excluded []string) identities {
+		if len(included) > 0 {
+			set = u.intersect(set, parseAll(included, parse))
+		}
+		exceptions := parseAll(excluded, parse)
+		if !isDenial {
+			exceptions = exceptions.filter(mayMeanGateway)
+		}
+		return u.without(set, exceptions)
+	}
 	if len(rule.GetFrom()) == 0 {
-		return anyGateway()
+		all = anyGateway()
 	}
 	for _, from := range rule.GetFrom() {
 		s := from.GetSource()
 		others := slices.Concat(s.GetIpBlocks(), s.GetNotIpBlocks(), s.GetRemoteIpBlocks(), s.GetNotRemoteIpBlocks(),
 			s.GetRequestPrincipals(), s.GetNotRequestPrincipals(), s.GetTrustDomains(), s.GetNotTrustDomains())
-		if isCertain && len(others) > 0 {
+		if isDenial && len(others) > 0 {
 			continue
 		}
-		set := anyGateway()
-		for _, field := range []struct {
-			parse              func(string) identity
-			included, excluded []string
-		}{
-			{parsePrincipal, s.GetPrincipals(), s.GetNotPrincipals()},
-			{parseAccount, s.GetServiceAccounts(), s.GetNotServiceAccounts()},
-			{func(name string) identity { return identity{inNamespace(name)} }, s.GetNamespaces(), s.GetNotNamespaces()},
-		} {
-			if len(field.included) > 0 {
-				set = u.intersect(set, parseAll(field.included, field.parse))
-			}
-			set = u.without(set, parseAll(field.excluded, field.parse))
+		set := limit(anyGateway(), parsePrincipal, s.GetPrincipals(), s.GetNotPrincipals())
+		set = limit(set, parseAccount, s.GetServiceAccounts(), s.GetNotServiceAccounts())
+		all = append(all, limit(set, parseNamespace, s.GetNamespaces(), s.GetNotNamespaces())...)
+	}
+	for _, c := range rule.GetWhen() {
+		if testsSource(c) {
+			all = limit(all, sourceKeys[c.GetKey()], c.GetValues(), c.GetNotValues())
 		}
-		all = append(all, set...)
 	}
 	return all
 }
+
+func parseNamespace(name string) identity { return identity{inNamespace(name)} }
 
 func parseAll(values []string, parse func(string) identity) (set identities) {
 	for _, value := range values {

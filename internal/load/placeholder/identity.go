@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"k8s.io/apimachinery/pkg/util/sets"
 )
 
 type attributeKind int
@@ -120,24 +122,38 @@ func (id identity) mentions(matches func(pattern string) bool) bool {
 }
 
 // gatewayWord matches the names that installations usually give to a gateway or to its namespace.
-var gatewayWord = regexp.MustCompile(`istio|gress|gateway|\b(edge|gw)\b`)
+var gatewayWord = regexp.MustCompile(`istio|ingress|gateway|\b(egress|edge\b|gw\b)`)
 
 func (id identity) isNamedLikeGateway() bool { return id.mentions(gatewayWord.MatchString) }
+
+// otherSoftware has the usual names of Istio's other components, its add-ons and their namespaces. Policies list them beside gateways.
+var otherSoftware = sets.New("istiod", "pilot", "ztunnel", "istio-cni-node", "ingress-nginx",
+	"monitoring", "observability", "prometheus", "grafana", "kiali", "jaeger")
+
+// namesOtherSoftware reports whether the pods that meet a condition are no gateway.
+func (c condition) namesOtherSoftware() bool {
+	isName := c.kind != podLabel || slices.Contains([]string{"app", "app.kubernetes.io/name", "k8s-app", "istio"}, c.label)
+	return isName && !c.isNegated && otherSoftware.Has(c.pattern)
+}
 
 // maxIdentities bounds a union, whose size can double with each policy.
 const maxIdentities = 64
 
 // universe has the facts that rule out some identities.
 type universe struct {
-	// isExcluded reports a namespace in which the gateway does not run.
-	isExcluded func(namespace string) bool
+	// ownNames are exceptions from otherSoftware, because the input uses them for this gateway.
+	ownNames sets.Set[string]
+	// homes are exceptions from isApplication.
+	homes sets.Set[string]
+	// isApplication reports a namespace of applications, in which the gateway does not run.
+	isApplication func(namespace string) bool
 	// labelsOf returns nil if the input lacks the Namespace.
 	labelsOf func(namespace string) map[string]string
 }
 
 func (u universe) isPossible(id identity) bool {
 	for _, c := range id {
-		if _, _, ok := id.example(c.attribute, anyText); !ok {
+		if _, _, ok := id.example(c.attribute, anyText); !ok || c.namesOtherSoftware() && !u.ownNames.Has(c.pattern) {
 			return false
 		}
 	}
@@ -150,7 +166,8 @@ func (u universe) isPossible(id identity) bool {
 		value, isPresent := labels[c.label]
 		return c.kind == namespaceLabel && labels != nil && !c.holds(value, isPresent)
 	}
-	return !u.isExcluded(namespace) && !slices.ContainsFunc(id, contradictsManifest)
+	isExcluded := u.isApplication(namespace) && !u.homes.Has(namespace)
+	return !isExcluded && !slices.ContainsFunc(id, contradictsManifest)
 }
 
 // has reports whether one element of a union has all the pods of an identity.

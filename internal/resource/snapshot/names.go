@@ -9,7 +9,7 @@ import (
 
 // Nearly reports names of which one is the other with a typing error: a letter more, less or
 // another one, two that change places, or a hyphen. Names that differ so on purpose are others:
-// team-a and team-b, db1 and db2, api and app.
+// team-a and team-b, db1 and db2, api and app, http and https.
 func Nearly(a, b string) bool {
 	if equalWithoutHyphens(a, b) {
 		return true
@@ -24,6 +24,8 @@ func Nearly(a, b string) bool {
 	x, y := a[start:len(a)-end], b[start:len(b)-end]
 	least := 3 // letters of the word, so that it can be told from another one
 	switch {
+	case x+y == "s" && strings.HasSuffix(a[:start], "http"):
+		return false
 	case len(x)+len(y) == 1:
 	case len(x) == 1 && len(y) == 1:
 		least = 6

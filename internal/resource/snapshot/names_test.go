@@ -25,6 +25,7 @@ func TestNearly(t *testing.T) {
 		{"db", "db2", false},
 		{"reviews-v1", "reviews-v11", false},
 		{"api", "app", false},
+		{"http-gateway", "https-gateway", false},
 		{"eu.example.com", "us.example.com", false},
 		{"a.example.com", "example.com", false},
 		{"store", "score", false},

@@ -30,7 +30,7 @@ func (d Doubt) Message() effect.Message {
 // doubts has nil for a failure that the input always proves. A reason without a row depends on the backend.
 var doubts = map[Reason]func(*Network, *Path) Doubt{
 	FaultInjected: nil, DirectResponse: nil, NoRoute: nil, InvalidToken: nil, RoutingLoop: nil, AuthorizerFailed: nil, CalloutFailed: nil,
-	WrongRemoteIdentity: nil, RemotePodOutsideMesh: nil, ZtunnelInOtherNetwork: nil, BlockedByNetworkPolicy: nil,
+	WrongRemoteIdentity: nil, RemotePodOutsideMesh: nil, ZtunnelInOtherNetwork: nil,
 
 	DeniedByPolicy:    (*Network).identityDoubt,
 	NoHealthyUpstream: (*Network).podsDoubt,
@@ -39,6 +39,13 @@ var doubts = map[Reason]func(*Network, *Path) Doubt{
 	ConfigRejected: func(*Network, *Path) Doubt {
 		return Doubt{Text: "Envoy would reject the gateway's configuration, " +
 			"although a running gateway might still use an earlier, valid configuration"}
+	},
+	BlockedByNetworkPolicy: func(_ *Network, p *Path) (d Doubt) {
+		if from := p.Last().Flow.From; from != nil && from.Labels[placeholder.OtherControllerLabel] != "" {
+			d.Text = "a NetworkPolicy blocks the assumed gateway, but the Gateway might belong to another controller that the policy admits"
+			d.NextStep = "Add the Gateway " + effect.ToInput
+		}
+		return d
 	},
 }
 
