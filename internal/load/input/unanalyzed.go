@@ -135,6 +135,7 @@ func addHiddenChanges(change *render.Change, base, head *snapshot.Snapshot) []re
 	}
 	change.MayAffect = func(part *render.Unanalyzed) bool { return mayAffect(part, base) || mayAffect(part, head) }
 	change.Uses = usesOf(head, change.Head)
+	change.ServicesOf = servicesOf(head, change.Head)
 	change.IstiodDigest = placeholder.IstiodDigest
 	change.HasIstiod = len(base.Istiods) > 0 && len(head.Istiods) > 0 && !head.Running()
 	gaps, unused := render.Account(change)

@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
@@ -33,4 +34,27 @@ func usesOf(mesh *snapshot.Snapshot, manifests *render.Summary) func(source.ID) 
 		return ids
 	})
 	return func(id source.ID) bool { return used()[id] }
+}
+
+// servicesOf returns the value of render.Change.ServicesOf for a mesh and its manifests.
+func servicesOf(mesh *snapshot.Snapshot, manifests *render.Summary) func(source.ID, map[string]string) []source.ID {
+	return func(workload source.ID, labels map[string]string) (ids []source.ID) {
+		for i := range mesh.Services {
+			svc := &mesh.Services[i]
+			isInNamespace := workload.Namespace == "" || workload.Namespace == svc.Namespace
+			if !isInNamespace || svc.Placeholder() || len(svc.Spec.Selector) == 0 || !snapshot.Selects(svc.Spec.Selector, labels) {
+				continue
+			}
+			id := workload
+			id.Namespace = svc.Namespace
+			isOtherBackend := func(pod snapshot.Pod) bool {
+				isSelected := pod.Namespace == svc.Namespace && !pod.Placeholder() && snapshot.Selects(svc.Spec.Selector, pod.Labels)
+				return isSelected && (inventory.WorkloadOf(&pod).Name != id.Name || manifests.Definitions[id] != nil)
+			}
+			if !slices.ContainsFunc(mesh.Pods, isOtherBackend) {
+				ids = append(ids, source.ID{Kind: svc.Kind, Namespace: svc.Namespace, Name: svc.Name})
+			}
+		}
+		return ids
+	}
 }

@@ -23,6 +23,8 @@ type document struct {
 	role   role
 	form   form
 	digest string // of the content that can affect traffic, whatever its layout
+	// manifest is set for the role workload.
+	manifest *source.Document
 }
 
 // role decides when a document outside the environments matters.
@@ -32,7 +34,7 @@ const (
 	trafficRule    role = iota // a route, policy or Istio setting, which can affect any environment
 	servicePort                // matters if an environment uses the Service
 	namespaceLabel             // matters if an environment uses the namespace
-	workload                   // also a Flux or Argo CD resource; matters only below the paths of the input
+	workload                   // also a Flux or Argo CD resource; matters below the paths of the input, or if the input needs it
 )
 
 // form is the way in which a file defines a document.
@@ -48,6 +50,8 @@ const (
 var (
 	declaresRule = regexp.MustCompile(`apiVersion\W+[\w.]*(\.istio\.io|gateway\.networking\.(x-)?k8s\.io)/v|\bkind\W+\w*NetworkPolicy\b`)
 	templateName = regexp.MustCompile(`(?m)^metadata:\s*\n +name: *([a-z0-9.-]+)\s*$`)
+	// directiveLine matches a statement of Terraform's or Jinja's templates, without which the rest is often valid YAML.
+	directiveLine = regexp.MustCompile(`(?m)^[ \t]*(%\{.*\}|\{%.*%\})[ \t\r]*$`)
 )
 
 // documentsOf returns the documents of one version of a file, which can be missing.
@@ -75,7 +79,10 @@ func (c *Change) documentsOf(file source.Path) []document {
 	if isManifest && helm.IsChart(file.Dir()) && strings.Contains(name, "values") {
 		docs = append(docs, chartValueDocuments(file)...)
 	}
-	if isManifest && c.IstiodDigest != nil {
+	if isTemplateName(name) {
+		text = directiveLine.ReplaceAll(text, nil)
+	}
+	if (isManifest || isTemplateName(name)) && c.IstiodDigest != nil {
 		if digest := c.IstiodDigest(file.String(), text); digest != "" {
 			docs = append(docs, document{form: asIstiodValues, digest: digest})
 		}
@@ -165,6 +172,7 @@ func decodedDocuments(doc *source.Document, content any) (docs []document) {
 	default:
 		if weight > 0 || isController(*doc) {
 			add(workload, source.Significant(string(doc.Text)))
+			docs[0].manifest = doc
 		}
 		for _, part := range Embedded(doc) {
 			docs = append(docs, document{form: asTemplate, digest: part.Digest})

@@ -12,6 +12,7 @@ type outsideCache struct {
 	nearbyUsers  byPath[map[string][]string]
 	partlyRead   byPath[bool]
 	applications byPath[*newApplication]
+	workloads    []document // see repositoryWorkloads
 }
 
 type byPath[V any] map[string]V
