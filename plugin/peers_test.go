@@ -26,6 +26,16 @@ func TestFilteredScrape(t *testing.T) {
 	m.diff(filtered, filtered+strict, noVerdict, "cart.shop.pod")
 	m.diff(monitor("{targetLabel: __tmp_job}"), monitor("{targetLabel: __tmp_job}")+strict, breaks, "cart.shop.pod")
 	m.diff(rewritten, rewritten+strict, passes, "")
+	moved := monitor("{targetLabel: __metrics_path__, replacement: /stats}")
+	deny := func(path string) string {
+		return meshtest.Object("AuthorizationPolicy", "shop/scrape", "action: DENY",
+			"rules: [{to: [{operation: {ports: ['9090'], paths: ["+path+"]}}]}]")
+	}
+	m.diff(moved, moved+strict, noVerdict, "cart.shop.pod")
+	m.diff(moved, moved+deny("/stats"), noVerdict, "cart.shop.pod")
+	m.diff(moved, moved+deny("/metrics"), passes, "")
+	m.diff(moved+strict, moved+strict+exempt, passes, "")
+	m.diff("", moved, passes, "")
 	m.diff(filtered+strict, filtered, passes, "")
 	m.diff(filtered+strict, filtered+strict+exempt, passes, "")
 	m.diff("", filtered, passes, "")

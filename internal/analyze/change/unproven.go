@@ -38,13 +38,13 @@ func (c *classifier) weighAssumptions(v *verdict) {
 	}
 }
 
-// filteredScrape covers a target that a monitor's relabelings might drop.
+// filteredScrape covers a target that a monitor's relabelings might drop or change.
 func (v *verdict) filteredScrape() dataplane.Doubt {
 	if !v.Destination.Filtered {
 		return dataplane.Doubt{}
 	}
 	return dataplane.Doubt{
-		Text:     "unless the monitor's relabelings drop this target",
+		Text:     "unless the monitor's relabelings drop or change this target",
 		NextStep: "Allow the scrape, or check that Prometheus does not list this target",
 	}
 }

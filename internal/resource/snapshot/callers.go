@@ -34,7 +34,7 @@ type CallerTarget struct {
 	Namespace, Service string `json:",omitempty"` // not for Prometheus
 	// ServicePort and ContainerPort are port names. They replace Probe.Port, which is a container port for a monitor.
 	ServicePort, ContainerPort string `json:",omitempty"`
-	// Filtered is true if relabelings keep only some targets. A snapshot of format 18 or less lacks such targets.
+	// Filtered is true if relabelings keep only some targets, or set the path. A snapshot of format 18 or less lacks such targets.
 	Filtered bool `json:",omitempty"`
 }
 
@@ -83,16 +83,32 @@ type monitorEndpoint struct {
 	Relabelings []relabeling
 }
 
-type relabeling struct{ Action, TargetLabel string }
+// path omits the relabelings that depend on a target's labels.
+func (e *monitorEndpoint) path() string {
+	path := cmp.Or(e.Path, metricsPath)
+	for _, r := range e.Relabelings {
+		if r.setsPath() && len(r.SourceLabels) == 0 && strings.HasPrefix(r.Replacement, "/") {
+			path = r.Replacement
+		}
+	}
+	return path
+}
+
+type relabeling struct {
+	Action, TargetLabel, Replacement string
+	SourceLabels                     []string
+}
+
+func (r relabeling) setsPath() bool { return r.TargetLabel == "__metrics_path__" }
 
 func (r relabeling) filters() bool {
 	action := strings.ToLower(r.Action)
 	return strings.HasPrefix(action, "keep") || strings.HasPrefix(action, "drop")
 }
 
-// rewrites reports whether a relabeling changes the URL of the scrape.
+// rewrites reports whether a relabeling changes the address or scheme of the scrape.
 func (r relabeling) rewrites() bool {
-	return r.TargetLabel == "__address__" || r.TargetLabel == "__scheme__" || r.TargetLabel == "__metrics_path__"
+	return r.TargetLabel == "__address__" || r.TargetLabel == "__scheme__"
 }
 
 // addCaller keeps an object if it makes the API server or Prometheus send requests.
@@ -177,7 +193,7 @@ func (c *Caller) addEndpoints(o *callerObject, field string, endpoints []monitor
 		if slices.ContainsFunc(e.Relabelings, relabeling.rewrites) || e.TLSConfig.CertFile != nil || len(e.TLSConfig.Cert) > 0 {
 			continue
 		}
-		target := CallerTarget{Probe: httpProbe(e.Scheme, 0, cmp.Or(e.Path, metricsPath))}
+		target := CallerTarget{Probe: httpProbe(e.Scheme, 0, e.path())}
 		switch {
 		case e.Port == "":
 			target.Port, target.ContainerPort = cmp.Or(e.PortNumber, int(e.TargetPort.IntVal)), e.TargetPort.StrVal
@@ -187,7 +203,7 @@ func (c *Caller) addEndpoints(o *callerObject, field string, endpoints []monitor
 			target.ContainerPort = e.Port
 		}
 		target.Field = indexed(field, i)
-		target.Filtered = slices.ContainsFunc(e.Relabelings, relabeling.filters)
+		target.Filtered = slices.ContainsFunc(e.Relabelings, relabeling.filters) || slices.ContainsFunc(e.Relabelings, relabeling.setsPath)
 		c.Targets = append(c.Targets, target)
 	}
 }

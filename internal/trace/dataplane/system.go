@@ -39,7 +39,7 @@ type SystemRequest struct {
 	Field  string
 	// Target is the scraped workload, as namespace/name. It is empty for a webhook.
 	Target string
-	// Filtered is true if a monitor's relabelings might drop the target.
+	// Filtered is true if a monitor's relabelings might drop the target, or change its path.
 	Filtered bool
 }
 
