@@ -255,7 +255,7 @@ func (m *markdown) order() {
 
 func (m *markdown) push() {
 	p := m.view.Push
-	if p.Proxies == 0 && p.Reconnect == "" {
+	if p.Proxies == 0 {
 		return
 	}
 	text := "Push cost: " + pushText(p.Bytes, p.Proxies)

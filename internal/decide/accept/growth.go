@@ -119,6 +119,15 @@ func (g *Growth) ownPart(o *result.Overrun, names map[string]string) (bytes int6
 	return bytes, causes
 }
 
+// describeExcess blames no edit for the size of a new proxy, which depends on the whole mesh.
+func (g *Growth) describeExcess(o *result.Overrun, ownBytes int64) string {
+	if g.Measure == result.MeasureNewProxy {
+		return fmt.Sprintf("This file accepts a new proxy with %s of configuration, but that proxy now receives %s.",
+			textui.Bytes(g.Bytes), textui.Bytes(o.Bytes.Delta()))
+	}
+	return fmt.Sprintf("This file accepts %s of growth, but its edits now add %s.", textui.Bytes(g.Bytes), textui.Bytes(ownBytes))
+}
+
 // applyGrowth marks the overruns that the files cover, at least in part. It returns a warning for each entry that is too small.
 func applyGrowth(d *result.Diff, files []*File) (warnings []result.Warning) {
 	for i := range d.Overruns {
@@ -136,8 +145,7 @@ func applyGrowth(d *result.Diff, files []*File) (warnings []result.Warning) {
 				switch bytes, causes := g.ownPart(o, names); {
 				case bytes <= o.AcceptedBytes || !reviewed.includes(causes):
 				case bytes > g.Bytes+g.Bytes*tolerancePercent/100:
-					tooSmall[o] = result.Warning{Source: source, Text: fmt.Sprintf(
-						"This file accepts %s of growth, but its edits now add %s.", textui.Bytes(g.Bytes), textui.Bytes(bytes))}
+					tooSmall[o] = result.Warning{Source: source, Text: g.describeExcess(o, bytes)}
 				default:
 					o.AcceptedBytes = bytes
 					o.Accepted = &result.Acceptance{Reason: f.Reason, Source: source}

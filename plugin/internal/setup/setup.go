@@ -301,7 +301,11 @@ func (e *Environment) describe(mesh *input.Mesh, hints []render.VersionHint) {
 	for _, proxy := range audit.Proxies(mesh.Snapshot, audit.Selection{}) {
 		_, workload, _ := strings.Cut(proxy.Workload, "/")
 		if e.Proxies++; proxy.Kind == result.Router {
-			e.Gateways = append(e.Gateways, proxy.Namespace+"/"+cmp.Or(workload, proxy.Name))
+			name := proxy.Namespace + "/" + cmp.Or(workload, proxy.Name)
+			if proxy.AssumedGateway {
+				name += " (assumed)"
+			}
+			e.Gateways = append(e.Gateways, name)
 		}
 	}
 	e.lacksProxies = e.Proxies == 0
