@@ -63,6 +63,7 @@ var rules = []func(*Comparison){
 	(*Comparison).checkProbedPorts,
 	(*Comparison).checkPodSecurity,
 	(*Comparison).checkVirtualMachines,
+	(*Comparison).checkRulesForMachines,
 	(*Comparison).checkProxylessClients,
 	(*Comparison).checkReplicaAddresses,
 	(*Comparison).checkCaptureDefaults,

@@ -26,12 +26,13 @@ func (c *Comparison) clientsWithNewIdentity() (clients []editedClient) {
 // checkMachineClients reports a policy of a virtual machine that treats a client's new identity more strictly than the earlier one.
 func (c *Comparison) checkMachineClients(vm *dataplane.VirtualMachine, clients []editedClient) {
 	for _, client := range clients {
+		before, after := connectionOf(client.before), connectionOf(client.after)
 		policies := dataplane.MachineAuthorization(client.after.Proxy().View, vm)
 		for _, policy := range policies {
 			isStricter := func(rule *security.Rule) bool {
-				was, is := matchesClient(policy, rule, client.before), matchesClient(policy, rule, client.after)
+				was, is := matchesClient(policy, rule, before), matchesClient(policy, rule, after)
 				if isAllow(policy) {
-					return was && !is && !allowsInstead(policies, rule, client.after)
+					return was && !is && !allowsInstead(policies, rule, after)
 				}
 				return is && !was
 			}
@@ -46,18 +47,21 @@ func (c *Comparison) checkMachineClients(vm *dataplane.VirtualMachine, clients [
 	}
 }
 
+func connectionOf(client *dataplane.Pod) wds.Connection {
+	return wds.Connection{Identity: client.Identity(), Source: client.Address}
+}
+
 // matchesClient treats the trust domain cluster.local in a rule as the mesh's own, as istiod does.
-func matchesClient(policy *authorizationPolicy, rule *security.Rule, client *dataplane.Pod) bool {
-	identity := client.Identity()
+func matchesClient(policy *authorizationPolicy, rule *security.Rule, client wds.Connection) bool {
 	if strings.Contains(rule.String(), "cluster.local/ns/") {
-		_, account, _ := strings.Cut(identity, "/ns/")
-		identity = "spiffe://cluster.local/ns/" + account
+		_, account, _ := strings.Cut(client.Identity, "/ns/")
+		client.Identity = "spiffe://cluster.local/ns/" + account
 	}
-	return wds.MatchesClient(rule, policy.Namespace, wds.Connection{Identity: identity, Source: client.Address})
+	return wds.MatchesClient(rule, policy.Namespace, client)
 }
 
 // allowsInstead reports whether an ALLOW rule gives a client at least the operations of a rule that no longer matches it.
-func allowsInstead(policies []*authorizationPolicy, lost *security.Rule, client *dataplane.Pod) bool {
+func allowsInstead(policies []*authorizationPolicy, lost *security.Rule, client wds.Connection) bool {
 	isSame := func(a, b *security.Rule_To) bool { return proto.Equal(a, b) }
 	for _, policy := range policies {
 		for _, rule := range policy.Spec.GetRules() {

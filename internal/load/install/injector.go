@@ -104,6 +104,11 @@ func minorRelease(tag string) int {
 	return int(version.Minor()) //nolint:gosec // an overflow only makes the versions differ
 }
 
+// injectorName returns the name of the ConfigMap with the injection settings of an istiod.
+func injectorName(istiod load.Object) string {
+	return strings.TrimSuffix("istio-sidecar-injector-"+istiodRevisions([]load.Object{istiod})[0], "-"+defaultRevision)
+}
+
 // recordCaptureDefaults copies the mesh-wide capture settings from each injector's ConfigMap to its istiod.
 func recordCaptureDefaults(objects []load.Object) {
 	for _, o := range objects {
@@ -111,9 +116,8 @@ func recordCaptureDefaults(objects []load.Object) {
 		if !isDeployment || snapshot.DiscoveryContainer(istiod) == nil {
 			continue
 		}
-		name := strings.TrimSuffix("istio-sidecar-injector-"+istiodRevisions([]load.Object{o})[0], "-"+defaultRevision)
 		var values tree
-		_ = yaml.Unmarshal([]byte(configMapsIn(objects, istiod.Namespace)[name]["values"]), &values) // invalid values set nothing
+		_ = yaml.Unmarshal([]byte(configMapsIn(objects, istiod.Namespace)[injectorName(o)]["values"]), &values) // invalid values set nothing
 		for _, setting := range snapshot.CaptureDefaults {
 			path := "global.proxy." + setting.Value
 			value := text(values, path)

@@ -31,6 +31,7 @@ func Discover(ctx context.Context, r *load.Result, stored Resolved) error {
 	}
 	resolveEnvironment(r.Objects)
 	recordCaptureDefaults(r.Objects)
+	watchRenderedInjectors(r)
 	watchDefaultRevision(r, installations)
 	return nil
 }
