@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unique"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
@@ -23,7 +24,7 @@ type assignmentKey struct {
 	service *mesh.Service // nil: the scope has no such service port
 	port    mesh.Port
 	rule    *networking.DestinationRule
-	at      proxyPlace
+	at      unique.Handle[proxyPlace]
 	via     ingressWaypoints
 }
 
@@ -69,7 +70,8 @@ func (cb *clusterBuilder) assignment(s *scope.Scope, name string) *result.Resour
 		if port := tcpPort(svc, parts.Port); port != nil {
 			rule := ruleSpec(s.DestinationRule(svc.Service, cb.proxy))
 			key.service, key.port, key.rule = svc.Service, *port, rule
-			key.at, key.via = cb.placeFor(svc.Service, rule), cb.ingressWaypointsOf(s, svc.Service)
+			key.at = cb.memo.places.of(cb.placeFor(svc.Service, rule))
+			key.via = cb.ingressWaypointsOf(s, svc.Service)
 		}
 	}
 	if known := cb.memo.assignments[key]; known != nil {

@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"unique"
+
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	networking "istio.io/api/networking/v1alpha3"
@@ -28,6 +30,10 @@ type clusterMemo struct {
 	hbone       addressesByNetwork
 
 	endpointParts map[int][]result.Part // by the number of endpoints
+
+	shapes lastHandle[Shape]
+	rules  lastHandle[result.Ref]
+	places lastHandle[proxyPlace]
 }
 
 func newClusterMemo() *clusterMemo {
@@ -71,15 +77,25 @@ type proxyPlace struct {
 	labels                                 string // values of the failover labels
 }
 
-// clusterKey is what decides the clusters of one service port.
+// clusterKey is what decides the clusters of one service port. Each scope looks up all its ports, so the large values are handles.
 type clusterKey struct {
-	Shape
+	shape   unique.Handle[Shape]
 	service *mesh.Service
 	port    mesh.Port
 	rule    *networking.DestinationRule
-	from    result.Ref // the DestinationRule that the metadata names
+	from    unique.Handle[result.Ref] // the DestinationRule that the metadata names
 	sniDNAT bool
-	at      proxyPlace // zero unless the clusters carry endpoints
+	at      unique.Handle[proxyPlace] // zero unless the clusters carry endpoints
+}
+
+// lastHandle avoids hashing a value that equals the previous one.
+type lastHandle[T comparable] struct{ handle unique.Handle[T] }
+
+func (l *lastHandle[T]) of(value T) unique.Handle[T] {
+	if l.handle == (unique.Handle[T]{}) || l.handle.Value() != value {
+		l.handle = unique.Make(value)
+	}
+	return l.handle
 }
 
 // clusterSet is the clusters of one service port: the default one first.

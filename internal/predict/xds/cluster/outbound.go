@@ -105,14 +105,14 @@ func (cb *clusterBuilder) serviceClusters(s *scope.Scope, svc *scope.Service, sh
 		if cb.ExclusionsOnly && !sniDNAT && !cb.explainsPort(svc.Host, port.Number, rule) {
 			continue
 		}
-		key := clusterKey{Shape: shape, service: svc.Service, port: port, sniDNAT: sniDNAT}
+		key := clusterKey{shape: cb.memo.shapes.of(shape), service: svc.Service, port: port, sniDNAT: sniDNAT}
 		reasons := resourceKey{service: svc.Because}
 		if rule != nil {
-			key.rule, key.from = rule.Spec, ruleRef(rule)
+			key.rule, key.from = rule.Spec, cb.memo.rules.of(ruleRef(rule))
 			reasons.hasRule, reasons.rule = true, rule.Because
 		}
 		if resolvesByDNS(svc.Service) {
-			key.at = cb.placeFor(svc.Service, ruleSpec(rule))
+			key.at = cb.memo.places.of(cb.placeFor(svc.Service, ruleSpec(rule)))
 		}
 		set := cb.memo.clusters[key]
 		if set == nil {

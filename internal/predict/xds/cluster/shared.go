@@ -53,7 +53,7 @@ func (c *byService[K, V]) get(svc *mesh.Service, rest K, build func() V) V {
 func (cb *clusterBuilder) sharedSet(key clusterKey, rule *scope.DestinationRule) *clusterSet {
 	svc := key.service
 	build := func() *clusterSet { return cb.buildSet(svc, key.port, rule, key.sniDNAT) }
-	recordsDecisions := key.patches != nil || resolvesByDNS(svc) || svc.Resolution == mesh.DynamicDNS
+	recordsDecisions := key.shape.Value().patches != nil || resolvesByDNS(svc) || svc.Resolution == mesh.DynamicDNS
 	if recordsDecisions || !cb.Retain || edits.NoShortcuts { // a run without messages must stay small
 		return build()
 	}
