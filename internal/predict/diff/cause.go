@@ -61,26 +61,7 @@ func (c *comparer) causes(x *pairView, f *found) []int {
 			return c.withFilterPolicies(x, f, out)
 		}
 	}
-	anyMay := func(*pairView, *found, *result.Input) bool { return true }
-	for _, may := range []func(*pairView, *found, *result.Input) bool{c.policyMay, c.workloadMay, c.meshMay, c.namespaceMay, anyMay} {
-		var out []int
-		for i := range c.out.Inputs {
-			in := &c.out.Inputs[i]
-			// A filter chain names the VirtualService that configures it, so the evidence would have had it.
-			isUnrelatedRoute := in.Ref().Kind == "VirtualService" && changesOnlyFilters(f)
-			if may(x, f, in) && !effect.OnlyRelabels(in) && !isUnrelatedRoute {
-				out = append(out, i)
-			}
-		}
-		if len(out) > 0 {
-			return out
-		}
-	}
-	all := make([]int, len(c.out.Inputs))
-	for i := range all {
-		all[i] = i
-	}
-	return all
+	return c.possibleCauses(x, f)
 }
 
 // changed returns the inputs among the objects, except those whose edits istiod does not read.

@@ -28,7 +28,7 @@ func Compare(base, head *result.Audit, o Options) *result.Diff {
 		base: newSide(base), head: newSide(head),
 		scopes: map[scopePair][]*found{}, index: map[changeKey]int{}, complete: map[scopePair][]int{},
 		references: map[*result.Scope]*references{}, facts: map[*result.Scope]*scopeFacts{}, gained: map[scopePair]*gains{},
-		found: map[hazard]string{}, ambient: map[ambientKey]*ambientChanges{},
+		found: map[hazard]string{}, ambient: map[ambientKey]*ambientChanges{}, possible: map[possibleKey][]int{},
 		listFacts: map[[2]listID]*scopeFacts{}, lists: map[[2]listID]*listChanges{},
 		resources: map[scopePair]map[typeName]bool{}, narrowed: map[scopePair]*narrowing{},
 		out: &result.Diff{
@@ -141,7 +141,8 @@ type comparer struct {
 
 	resizedLists map[[2]sizedList][]resizedResource // see resizedResources
 
-	filterPolicies map[string][]int // see indexFilterPolicies
+	filterPolicies map[string][]int      // see indexFilterPolicies
+	possible       map[possibleKey][]int // see possibleCauses
 
 	hasRealGateway bool // on both sides
 }

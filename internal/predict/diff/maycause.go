@@ -6,13 +6,61 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/resource/edits"
 	"github.com/mesh-audit/mesh-audit/internal/resource/trafficextension"
 	"github.com/mesh-audit/mesh-audit/internal/resource/translated"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 func compareObjects(x, y object) int {
 	return cmp.Or(cmp.Compare(x.kind, y.kind), cmp.Compare(x.namespace, y.namespace), cmp.Compare(x.name, y.name),
 		cmp.Compare(x.cluster, y.cluster))
+}
+
+// possibleKey has everything that findPossibleCauses reads of a change and its proxies.
+type possibleKey struct {
+	head                   groupView
+	configCluster, xdsType string
+	serviceNamespaces      string
+	changesOnlyFilters     bool
+}
+
+// possibleCauses returns a read-only list of the inputs that may cause a change without evidence.
+// With 360 nodes, searching once for similar changes saves 5% of the CPU time of suggest --ambient.
+func (c *comparer) possibleCauses(x *pairView, f *found) []int {
+	key := possibleKey{head: x.head, configCluster: x.configCluster, xdsType: f.Type, changesOnlyFilters: changesOnlyFilters(f)}
+	var namespaces []string
+	for _, service := range c.serviceEvidence(x, f) {
+		namespaces = append(namespaces, service.namespace+"/")
+	}
+	key.serviceNamespaces = strings.Join(slices.Compact(namespaces), "")
+	if c.possible[key] == nil || edits.NoShortcuts {
+		c.possible[key] = c.findPossibleCauses(x, f)
+	}
+	return c.possible[key]
+}
+
+func (c *comparer) findPossibleCauses(x *pairView, f *found) []int {
+	anyMay := func(*pairView, *found, *result.Input) bool { return true }
+	for _, may := range []func(*pairView, *found, *result.Input) bool{c.policyMay, c.workloadMay, c.meshMay, c.namespaceMay, anyMay} {
+		var out []int
+		for i := range c.out.Inputs {
+			in := &c.out.Inputs[i]
+			// A filter chain names the VirtualService that configures it, so the evidence would have had it.
+			isUnrelatedRoute := in.Ref().Kind == "VirtualService" && changesOnlyFilters(f)
+			if may(x, f, in) && !effect.OnlyRelabels(in) && !isUnrelatedRoute {
+				out = append(out, i)
+			}
+		}
+		if len(out) > 0 {
+			return out
+		}
+	}
+	all := make([]int, len(c.out.Inputs))
+	for i := range all {
+		all[i] = i
+	}
+	return all
 }
 
 // policyKinds are the kinds that act on proxies by namespace and selector, with
