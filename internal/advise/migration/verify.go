@@ -216,7 +216,8 @@ func (v *verifier) compare(ctx context.Context, state *snapshot.Snapshot, isFina
 		seen.Attribute(v.base.Mesh(), head.Mesh())
 	}
 	compared := diff.Compare(v.base.Audit, head.Audit, diff.Options{Fold: true, OmitPushes: !edits.NoShortcuts})
-	_, err = change.Analyze(ctx, change.SideOf(v.base, ""), change.SideOf(head, ""), compared, change.Options{Traffic: seen})
+	options := change.Options{Traffic: seen, OmitsContent: true}
+	_, err = change.Analyze(ctx, change.SideOf(v.base, ""), change.SideOf(head, ""), compared, options)
 	if err != nil {
 		return nil, err
 	}

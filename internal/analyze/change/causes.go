@@ -97,7 +97,7 @@ type causeFinder struct {
 // heldVerdict waits for the tests of its probes.
 type heldVerdict struct {
 	*verdict
-	probes   []blame.Probe[*dataplane.Network]
+	probes   []blame.Probe[*revertedMesh]
 	untested blame.Answer
 }
 
@@ -174,10 +174,10 @@ func (f *causeFinder) hold(v *verdict) bool {
 
 func (f *causeFinder) probeFor(
 	client *reach.Client, shared []string, repaired func(*reach.Client, *dataplane.Network) bool,
-) blame.Probe[*dataplane.Network] {
-	return blame.Probe[*dataplane.Network]{
+) blame.Probe[*revertedMesh] {
+	return blame.Probe[*revertedMesh]{
 		Suspects: slices.Concat(shared, f.index().ofClient(client)),
-		Repaired: func(network *dataplane.Network) bool { return repaired(client, network) },
+		Repaired: oncePerMesh(func(network *dataplane.Network) bool { return repaired(client, network) }),
 	}
 }
 
@@ -257,7 +257,7 @@ func (f *causeFinder) test(ctx context.Context) (verdicts []*verdict) {
 	slices.SortStableFunc(f.held, func(x, y *heldVerdict) int {
 		return cmp.Compare(slices.Index(result.CallFates, x.category), slices.Index(result.CallFates, y.category))
 	})
-	var failures [][]blame.Probe[*dataplane.Network]
+	var failures [][]blame.Probe[*revertedMesh]
 	for _, h := range f.held {
 		failures = append(failures, h.probes)
 	}
@@ -270,10 +270,10 @@ func (f *causeFinder) test(ctx context.Context) (verdicts []*verdict) {
 	maps.Copy(f.retested, f.namespaces)
 	revert := f.reverter(ids, f.namespaces)
 	revertWidely := f.reverter(ids, f.retested)
-	edits := blame.Change[*dataplane.Network]{
+	edits := blame.Change[*revertedMesh]{
 		Inputs: inSearchOrder(f.diff().Inputs), Implied: renamed,
-		Revert:         func(reverted []string) *dataplane.Network { return revert(renamed.complete(reverted)) },
-		RevertDeferred: func(reverted []string) *dataplane.Network { return revertWidely(renamed.complete(reverted)) },
+		Revert:         func(reverted []string) *revertedMesh { return revert(renamed.complete(reverted)) },
+		RevertDeferred: func(reverted []string) *revertedMesh { return revertWidely(renamed.complete(reverted)) },
 	}
 	for i, answer := range blame.Find(ctx, edits, failures, f.budget()) {
 		b := &f.held[i].blamed
@@ -308,7 +308,7 @@ func inSearchOrder(inputs []result.Input) (ids []string) {
 
 // reverter returns the function that builds the head mesh of the comparison with some inputs reverted.
 // A large mesh is reduced to some namespaces.
-func (f *causeFinder) reverter(ids []string, namespaces map[string]bool) func(reverted []string) *dataplane.Network {
+func (f *causeFinder) reverter(ids []string, namespaces map[string]bool) func(reverted []string) *revertedMesh {
 	networks := f.clients.Networks
 	reduced := sync.OnceValues(func() (base, head *snapshot.Snapshot) {
 		base, head = networks[reach.Base].Mesh.Snapshot, networks[reach.Head].Mesh.Snapshot
@@ -331,7 +331,7 @@ func (f *causeFinder) reverter(ids []string, namespaces map[string]bool) func(re
 		}
 	}
 	built := 0
-	return func(reverted []string) *dataplane.Network {
+	return lazyReverts(func(reverted []string) *dataplane.Network {
 		built++
 		f.options.progress("finding causes", built, 0)
 		network := f.newNetwork(build(reverted), nil)
@@ -339,5 +339,5 @@ func (f *causeFinder) reverter(ids []string, namespaces map[string]bool) func(re
 			network.AdoptNamespaces(side)
 		}
 		return network
-	}
+	})
 }

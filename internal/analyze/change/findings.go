@@ -95,10 +95,11 @@ func newCollector(comparison *reach.Comparison, isReported bool) *collector {
 	return c
 }
 
-func (c *collector) add(v *verdict) {
+// describe returns a verdict as an example of a finding, with its nearest client and the distance of that client.
+func (c *collector) describe(v *verdict) (example result.CallChange, client *reach.Client, distance int) {
 	described := describeRequest(&v.Difference)
-	client, distance := c.nearest(v, &described)
-	example := result.CallChange{
+	client, distance = c.nearest(v, &described)
+	example = result.CallChange{
 		Fate: v.category, From: describeClient(cmp.Or(v.replacement, client)), Call: described,
 		LostProtection: v.lostProtection, SecondFault: v.secondFault, GainedMutualTLS: v.gainsMutualTLS(),
 		Before: reportedOutcome(v.before, &v.Before), After: reportedOutcome(v.after, &v.After),
@@ -110,9 +111,13 @@ func (c *collector) add(v *verdict) {
 	if v.category == passthrough && v.missing.Reason != "" && altersTraffic(v.Before.Worst) {
 		example.After.Text += ", which skips a rewrite, header edit, routing rule or tunnel"
 	}
+	return example, client, distance
+}
+
+func findingKeyOf(v *verdict, example *result.CallChange) findingKey {
 	call := &example.Call
 	key := findingKey{
-		subject:  subject{hostOf(&v.Difference), call.Port, causesKey(&example)},
+		subject:  subject{hostOf(&v.Difference), call.Port, causesKey(example)},
 		category: v.category, clientKind: example.From.Kind, protocol: call.Protocol,
 		before: example.Before.Text, after: example.After.Text, lostProtection: v.lostProtection, ambient: example.From.Ambient,
 		secondFault: v.secondFault, gainedMutualTLS: example.GainedMutualTLS, bypassedGateway: v.bypassedGateway,
@@ -121,6 +126,21 @@ func (c *collector) add(v *verdict) {
 	if call.Host == traffic.Unregistered && !v.Request.Source.External { // one finding for all unknown hosts
 		key.port, key.protocol = 0, ""
 	}
+	return key
+}
+
+func requestKeyOf(call *result.Call) requestKey {
+	request := requestKey{host: call.Host, port: call.Port, method: call.Method, path: call.Path, client: call.Client}
+	if len(call.Headers) > 0 {
+		request.headers = fmt.Sprint(call.Headers)
+	}
+	return request
+}
+
+func (c *collector) add(v *verdict) {
+	example, client, distance := c.describe(v)
+	call := &example.Call
+	key := findingKeyOf(v, &example)
 	f := c.byKey[key]
 	if f == nil {
 		f = &finding{CallChange: example, key: key, distance: distance, clientID: client.ID, requests: map[unique.Handle[requestKey]]bool{}}
@@ -141,10 +161,7 @@ func (c *collector) add(v *verdict) {
 	if v.missing.Reason != "" {
 		f.MissingData = appendNew(f.MissingData, v.missing)
 	}
-	request := requestKey{host: call.Host, port: call.Port, method: call.Method, path: call.Path, client: call.Client}
-	if len(call.Headers) > 0 {
-		request.headers = fmt.Sprint(call.Headers)
-	}
+	request := requestKeyOf(call)
 	c.addRequest(f, v, call, request)
 	f.requests[unique.Make(request)] = true
 	mergeCauses(&f.CallChange, &result.CallChange{
