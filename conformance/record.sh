@@ -14,7 +14,7 @@ trap 'rm -rf "$work"' EXIT
 # Usage: record NAME INPUT_FLAG...
 record() {
   local name=$1
-  bin/kubectl-mesh_audit complete -q --istio-version "$version" "${@:2}" >"$work/$name.yaml"
+  bin/kubectl-mesh_audit complete -q --istio-version "$version.0" "${@:2}" >"$work/$name.yaml"
   "$bin/judge" -f "$work/$name.yaml" -repeat 6 -o "$work/$name.json"
   gzip -9 -n -c "$work/$name.yaml" >"$out/$name.yaml.gz"
   gzip -9 -n -c "$work/$name.json" >"$out/$name.json.gz"

@@ -48,7 +48,7 @@ func TestDiffPushes(t *testing.T) {
 			if err := json.Unmarshal(text, &want); err != nil {
 				t.Fatal(err)
 			}
-			version := "--istio-version=" + want.IstioVersion + ".0"
+			version := "--istio-version=" + recordedRelease(want.IstioVersion)
 			base := filepath.Join(filepath.Dir(file), "base.yaml")
 			head := pushHead(t, change+".yaml")
 			before := scopeDetails(t, base, version)

@@ -25,7 +25,7 @@ func TestOracleClusters(t *testing.T) {
 				t.Fatal(err)
 			}
 			local, flags := unpackClusters(t, mesh)
-			have := scopeJSON(t, local, append(flags, "--istio-version", want.IstioVersion)...)
+			have := scopeJSON(t, local, append(flags, "--istio-version", recordedRelease(want.IstioVersion))...)
 			for i := range have.Proxies {
 				p := &have.Proxies[i]
 				if group := have.GroupByID(p.Group); group.Cluster != p.Cluster {
