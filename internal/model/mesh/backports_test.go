@@ -35,6 +35,26 @@ func TestBackports(t *testing.T) {
 	}
 }
 
+// The versions are from Istio's source code at each release tag. The recordings omit the versions between 1.24 and 1.28.
+func TestFirstMinorVersions(t *testing.T) {
+	for name, c := range map[string]struct {
+		has   func(Behaviours) bool
+		first int
+	}{
+		"terminating endpoints": {func(b Behaviours) bool { return b.TerminatingEndpoints }, 25},
+		"c-ares resolver":       {func(b Behaviours) bool { return b.DNSResolverConfig }, 25},
+		"retired tracers":       {func(b Behaviours) bool { return b.RetiredTracers }, 26},
+		"SDS provider":          {func(b Behaviours) bool { return b.SDSProvider }, 27},
+		"PreferSameZone":        {func(b Behaviours) bool { return b.SameZoneTrafficDistribution }, 27},
+	} {
+		for minor := 24; minor <= 28; minor++ {
+			if got := c.has(BehavioursOf(Version{Major: 1, Minor: minor})); got != (minor >= c.first) {
+				t.Errorf("%s in 1.%d.0: got %t", name, minor, got)
+			}
+		}
+	}
+}
+
 func TestBackportedFlags(t *testing.T) {
 	env := map[string]string{
 		"PILOT_ENABLE_AMBIENT": "true", "PILOT_ENABLE_STRICT_GATEWAY_MERGING": "true", "PILOT_HBONE_INITIAL_STREAM_WINDOW_SIZE": "65535",

@@ -177,9 +177,9 @@ func (s *Scoper) providerService(provider *meshconfig.MeshConfig_ExtensionProvid
 	case *meshconfig.MeshConfig_ExtensionProvider_Sds:
 		return kind.Sds.GetService(), s.view.Behaviours.SDSProvider
 	case *meshconfig.MeshConfig_ExtensionProvider_Lightstep:
-		return kind.Lightstep.GetService(), !s.view.Behaviours.SDSProvider
+		return kind.Lightstep.GetService(), !s.view.Behaviours.RetiredTracers
 	case *meshconfig.MeshConfig_ExtensionProvider_Opencensus:
-		return kind.Opencensus.GetService(), !s.view.Behaviours.SDSProvider
+		return kind.Opencensus.GetService(), !s.view.Behaviours.RetiredTracers
 	}
 	return "", false
 }
