@@ -178,7 +178,7 @@ func diffFindings(d *result.Diff, places Places) []diffFinding {
 	}
 	f.oneSided(bareWorkload, d.Gone, bare)
 	for _, b := range f.view.blocks() {
-		f.add(b.kind, b.inputs, b.summary()+" on "+f.view.who(b.audience, b.inputs, diffSubjects))
+		f.add(b.kind, b.causes, b.summary()+" on "+f.view.who(b.audience, b.inputs, diffSubjects))
 	}
 	f.oneSided(goneProxies, d.Gone, func(one *result.OneSided) bool { return one.Left == 0 && !bare(one) })
 	f.oneSided(fewerProxies, d.Gone, func(one *result.OneSided) bool { return one.Left > 0 })

@@ -280,6 +280,7 @@ func (f *causeFinder) test(ctx context.Context) (verdicts []*verdict) {
 		answer.Causes = slices.DeleteFunc(renamed.complete(answer.Causes), func(id string) bool { // a successor can serve another host
 			return !slices.Contains(answer.Causes, id) && !slices.Contains(b.suspects, id)
 		})
+		answer.Together = answer.Together && !areOneOverride(f.diff().Inputs, answer.Causes)
 		b.Answer = answer
 		b.suspects = distinct(slices.Concat(b.suspects, answer.Causes))
 		b.shared = slices.DeleteFunc(slices.Clone(b.shared), func(id string) bool { return !slices.Contains(answer.Causes, id) })

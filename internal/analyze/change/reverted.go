@@ -1,6 +1,10 @@
 package change
 
 import (
+	"slices"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/overlay"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
@@ -41,10 +45,37 @@ func mixSnapshots(first, other *snapshot.Snapshot, inputs []result.Input, taken 
 			objects[cluster][keyOf(in.Ref())] = isTaken[in.ID]
 		}
 		if isTaken[in.ID] && isSetting(in) {
-			overrides = other.Overrides
+			overrides = withOverride(overrides, other.Overrides, in.Kind)
 		}
 	}
 	mixed := *partlyInAllClusters(first, other, objects)
 	mixed.Overrides = overrides
 	return &mixed
+}
+
+// withOverride takes the override that a kind of input stands for from the other mesh. An edited resource can include any override.
+func withOverride(overrides, other snapshot.Overrides, kind result.InputKind) snapshot.Overrides {
+	switch kind {
+	case result.InputVersion:
+		overrides.IstioVersion = other.IstioVersion
+	case result.InputFlags:
+		overrides.Env = other.Env
+	case result.InputMeshConfig:
+		overrides.MeshConfigYAML = other.MeshConfigYAML
+		overrides.MeshConfigFrom = other.MeshConfigFrom
+	case result.InputObject:
+		return other
+	}
+	return overrides
+}
+
+// areOneOverride reports whether some inputs are the effects of one override on several revisions. They cannot be reverted separately.
+func areOneOverride(inputs []result.Input, ids []string) bool {
+	kinds := sets.New[result.InputKind]()
+	for i := range inputs {
+		if slices.Contains(ids, inputs[i].ID) {
+			kinds.Insert(inputs[i].Kind)
+		}
+	}
+	return len(kinds) == 1 && !kinds.Has(result.InputObject)
 }
