@@ -137,6 +137,9 @@ func TestCompatVersionsThatAReleaseResolved(t *testing.T) {
 			m.expect(passes, "No difference", "diff", name+".yaml", stored, sizeCheck)
 		}
 	}
+	current := filepath.Join(t.TempDir(), "current.snap")
+	m.expect(passes, "", "snapshot", "-f", old+"aks.yaml", "-o", current)
+	m.expect(breaks, saveAgain, "diff", old+"aks.snap", current, "--fail-on", "any")
 	upgraded := m.file(strings.Replace(readText(t, old+"range.yaml"), "1.28.x", "1.29.x", 1))
 	m.expect(passes, "1.28.8 -> 1.29.9", "diff", old+"range.snap", upgraded, "--fail-on", "never", "--all")
 

@@ -17,6 +17,7 @@ import (
 func (c *comparison) alignWithEarlierRelease(base, head *Mesh) {
 	correctRolloutKinds(base, head)
 	alignIstiodVariables(base, head)
+	noteOtherResolutions(base, head)
 	updatePatches(base, head)
 	if c.On == "" || c.Base == "" { // otherwise, both sides have the manifests
 		c.hideUnrecorded(base, head)
