@@ -100,6 +100,7 @@ func TestEditsOutsideTheEnvironments(t *testing.T) {
 		edit("value in a template", "chart/templates/all.yaml", ".Values.client", ".Values.note", noVerdict),
 		with("Telemetry", repository{"team/traces.yaml": meshtest.Object("Telemetry", "shop/traces", "tracing: [{}]")}, passes),
 		edit("another program's pilot", "traefik/values.yaml", "true", "false", passes),
+		with("another program's meshConfig", repository{"osm/settings.yaml": "osm: {meshConfig: {logLevel: debug}}"}, passes),
 		edit("patch of a policy", "team/patch.yaml", "ALLOW", "DENY", noVerdict),
 		edit("value of a policy", "chart/values.yaml", "client: web", "client: other", noVerdict),
 		edit("other value", "chart/values.yaml", "note: a", "note: b", passes),

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	meshconfig "istio.io/api/mesh/v1alpha1"
 	"sigs.k8s.io/yaml"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
@@ -81,9 +82,15 @@ func istiodValuesBelow(value any, namesIstiod bool) (found []map[string]any) {
 func showsIstiod(values map[string]any) bool {
 	meshConfig, _ := values["meshConfig"].(map[string]any)
 	env, _ := values["env"].(map[string]any)
-	isSchema := meshConfig["type"] != nil || meshConfig["$ref"] != nil
+	hasSetting := slices.ContainsFunc(slices.Collect(maps.Keys(meshConfig)), isMeshConfigField)
 	hasFlag := slices.ContainsFunc(slices.Collect(maps.Keys(env)), identifiesIstiod)
-	return len(meshConfig) > 0 && !isSchema || hasIstiodKey(values["pilot"]) || hasFlag
+	return hasSetting || hasIstiodKey(values["pilot"]) || hasFlag
+}
+
+// isMeshConfigField distinguishes Istio's meshConfig from a schema of it, and from the key of that name in other products.
+func isMeshConfigField(key string) bool {
+	fields := (&meshconfig.MeshConfig{}).ProtoReflect().Descriptor().Fields()
+	return fields.ByJSONName(key) != nil || fields.ByTextName(key) != nil
 }
 
 // enclosedIstiodValues returns istiod's values as YAML, if another tool's settings enclose them. Otherwise, it returns nil.
