@@ -302,3 +302,12 @@ func TestNextStepStartsWithTheEditBesideAHarmlessSetting(t *testing.T) {
 			"--base", writeMesh(t, cluster), "-f", edit)
 	}
 }
+
+// Only the revision "new" reads the policy, and no proxy is connected to it yet.
+func TestPushReachesTheRunningProxies(t *testing.T) {
+	cluster := writeMesh(t, awaitingMove.cluster())
+	d := upgradeReport(t, plugin.ExitYes, "--base", cluster, "-f", writeMesh(t, []string{denialOfNew("")}))
+	if d.Push.Proxies != 0 {
+		t.Errorf("%d proxies receive a push", d.Push.Proxies)
+	}
+}

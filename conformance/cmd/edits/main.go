@@ -88,7 +88,7 @@ func (o *options) single() (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		lines, err := compare(o.head, "")
+		lines, err := compare(o.base, o.head, "")
 		if len(lines) > 0 {
 			show(o.head, lines)
 		}
@@ -173,7 +173,12 @@ func (o *options) mesh(file string, edits, number int) (tally, error) {
 		if err := os.WriteFile(head, []byte(e.text), 0o600); err != nil {
 			return t, err
 		}
-		lines, err := compare(head, e.object)
+		base := file
+		if o.pushes && t.done%2 == 1 { // so that the sample also adds resources, ports and waypoint labels
+			base, head = head, base
+			e.what = "undo: " + e.what
+		}
+		lines, err := compare(base, head, e.object)
 		if errors.Is(err, errRefused) {
 			t.refused++
 			continue
@@ -188,7 +193,7 @@ func (o *options) mesh(file string, edits, number int) (tally, error) {
 		t.wrong++
 		show(filepath.Base(file)+": "+e.what, lines)
 		if o.keep != "" {
-			if err := o.save(file, head, fmt.Sprintf("%03d", number+t.done)); err != nil {
+			if err := o.save(base, head, fmt.Sprintf("%03d", number+t.done)); err != nil {
 				return t, err
 			}
 		}
@@ -199,20 +204,20 @@ func (o *options) mesh(file string, edits, number int) (tally, error) {
 // errRefused: Istio's validation refuses the edited object.
 var errRefused = errors.New("refused")
 
-// comparison compares edits of a mesh: it tells what was not predicted.
-func (o *options) comparison(base string) (func(head, object string) ([]string, error), error) {
+// comparison returns a function that lists the mispredictions of an edit. Except for pushes, its base must be the given mesh.
+func (o *options) comparison(mesh string) (func(base, head, object string) ([]string, error), error) {
 	if o.pushes {
-		return func(head, _ string) ([]string, error) { return o.comparePushes(base, head) }, nil
+		return func(base, head, _ string) ([]string, error) { return o.comparePushes(base, head) }, nil
 	}
 	if o.calls {
-		before, err := o.connect(base, "base")
-		return func(head, object string) ([]string, error) { return o.steadyCalls(before, base, head, object) }, err
+		before, err := o.connect(mesh, "base")
+		return func(base, head, object string) ([]string, error) { return o.steadyCalls(before, base, head, object) }, err
 	}
-	before, err := o.ask(base, 1)
+	before, err := o.ask(mesh, 1)
 	if err != nil {
 		return nil, err
 	}
-	return func(head, object string) ([]string, error) {
+	return func(base, head, object string) ([]string, error) {
 		after, err := o.ask(head, 1)
 		if err != nil {
 			return nil, errRefused

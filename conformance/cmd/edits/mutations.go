@@ -32,7 +32,14 @@ func ambientMutations() mutationsByKind {
 	all["Service"] = slices.Concat(all["Service"], []mutation{
 		{"a new label", label("tier", "gold")}, {"no waypoint", label(useWaypoint, "none")},
 	})
-	all["Namespace"] = []mutation{{"no waypoint", label(useWaypoint, "none")}}
+	all["ServiceEntry"] = slices.Concat(all["ServiceEntry"], []mutation{
+		{"a new label", label("tier", "gold")}, {"no waypoint", label(useWaypoint, "none")},
+	})
+	all["WorkloadEntry"] = []mutation{{"another address", set("spec.address", "192.0.2.77")}}
+	all["Namespace"] = []mutation{
+		{"no waypoint", label(useWaypoint, "none")}, {"ingress through the waypoint", label("istio.io/ingress-use-waypoint", "true")},
+	}
+	all["WasmPlugin"] = nil
 	all["AuthorizationPolicy"] = []mutation{
 		{"one port", set("spec.rules", []any{tree{"to": []any{tree{"operation": tree{"ports": []any{"8081"}}}}}})},
 	}

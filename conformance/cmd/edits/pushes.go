@@ -41,7 +41,7 @@ func (o *options) withGateways(file string) (string, error) {
 func (o *options) comparePushes(base, head string) ([]string, error) {
 	want, err := o.askPushes(base, head)
 	if err != nil {
-		if strings.Contains(err.Error(), "refused") {
+		if strings.Contains(err.Error(), "refused by Istio's validation") {
 			return nil, errRefused
 		}
 		return nil, err

@@ -27,7 +27,8 @@ import (
 // phase is the same change between two other meshes.
 type phase struct {
 	*Analysis
-	head *dataplane.Network
+	head          *dataplane.Network
+	before, after *audit.Computation
 }
 
 func (a *Analysis) newPhase(base, head *snapshot.Snapshot) (*phase, error) {
@@ -41,7 +42,7 @@ func (a *Analysis) newPhase(base, head *snapshot.Snapshot) (*phase, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &phase{new(*a), a.newNetwork(after.Mesh(), after.Audit)}
+	p := &phase{new(*a), a.newNetwork(after.Mesh(), after.Audit), before, after}
 	p.edited = edits.Between(before, after)
 	p.networks[reach.Base] = a.newNetwork(before.Mesh(), before.Audit)
 	p.networks[reach.Base].Analyzer = a.networks[reach.Base].Analyzer
@@ -56,6 +57,7 @@ func (a *Analysis) addRunningPhase(ctx context.Context, base, head Side) error {
 	if err != nil {
 		return err
 	}
+	a.usePushOf(p)
 	a.dependsOnReadiness = true // tryWithEndpoints does not repeat this phase
 	a.networkBeforeRestart = p.head
 	p.networkBeforeRestart = p.head
@@ -65,6 +67,17 @@ func (a *Analysis) addRunningPhase(ctx context.Context, base, head Side) error {
 		"Their sizes are those after that restart, both before and after this change"}))
 	a.mergePhases(findings, nil)
 	return err
+}
+
+// usePushOf prices the change for the running proxies, because istiod pushes it before any pod restarts.
+func (a *Analysis) usePushOf(running *phase) {
+	d := a.diff()
+	other := compareAudits(SideOf(running.before, ""), SideOf(running.after, ""))
+	isSameInput := func(x, y result.Input) bool { return x.Kind == y.Kind && x.Ref() == y.Ref() }
+	if slices.EqualFunc(d.Inputs, other.Inputs, isSameInput) { // a push refers to inputs by their position
+		other.Push.Later = d.Push.Later
+		d.Push = other.Push
+	}
 }
 
 // withRunningPods undoes the simulated restarts of a mesh. It keeps the readiness of its pods, which can be assumed.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/predict/xds/wds"
 )
 
 // isAmbientType reports whether all subscribers of a revision receive the same resources of an xDS type.
@@ -17,7 +18,9 @@ type ambientChanges struct {
 	found     []*found
 	addresses []*result.Resource // all WDS resources of the head
 	byInput   map[string]deliveries
-	all       deliveries
+	// byWaypoint has the services that gateways reach through a waypoint, by its "namespace/name". It is built on first use.
+	byWaypoint map[string][]*wds.Service
+	all        deliveries
 }
 
 func (a *ambientChanges) add(pushed deliveries, inputs []string) {

@@ -24,7 +24,8 @@ type event struct {
 	ambient   ambientUpdate
 	out       result.InputPush
 
-	// derived are the events for what istiod generates again: the routes of an added or removed Service, and ztunnel's policies.
+	// derived are the events for what istiod generates again: the routes of an added or removed Service, ztunnel's policies,
+	// and the endpoints of services that gateways reach through a waypoint.
 	derived          []*event
 	revisions        []string // the only ones that read the resource; nil if all do
 	newAccounts      bool     // of kind Endpoints: istiod reports a change of the service instead

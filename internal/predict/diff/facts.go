@@ -1,6 +1,7 @@
 package diff
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -26,13 +27,14 @@ func (c *comparer) setInterest(events []*event) {
 	for _, e := range events {
 		in.objects[e.object] = true
 		in.objects[e.service] = true
-		for _, derived := range e.derived {
-			in.objects[derived.object] = true
-		}
-		hosts := e.hosts
+		hosts := slices.Clip(e.hosts)
 		if e.kind == "PeerAuthentication" {
 			hosts = c.namespaceHosts(e.object.namespace)
 			in.namespaces[e.object.namespace] = true
+		}
+		for _, derived := range e.derived {
+			in.objects[derived.object] = true
+			hosts = append(hosts, derived.hosts...)
 		}
 		for _, host := range hosts {
 			in.hosts[host] = true

@@ -25,7 +25,7 @@ func (c *comparer) push() {
 		}
 		e.out.Input = edits[i].ID
 		e.ambient = updates[edits[i].ID]
-		e.derived = append(e.derived, e.ambient.policies...)
+		e.derived = slices.Concat(e.derived, e.ambient.policies, e.ambient.endpoints)
 		events = append(events, e)
 	}
 	c.setInterest(events)

@@ -16,6 +16,7 @@ type ambientUpdate struct {
 	hasAddresses bool            // a workload or service changes
 	waypoints    map[object]bool // the Gateways that those are bound to, before or after the change
 	policies     []*event        // one for each namespace in which a policy for ztunnel changes
+	endpoints    []*event        // see ingressEvents
 }
 
 func (u *ambientUpdate) add(f *found, named []object) {
@@ -61,9 +62,11 @@ func (c *comparer) ambientUpdates() (byInput map[string]ambientUpdate, all ambie
 				named[0].namespace = namespaceOfPolicy(f.Resource)
 			}
 			all.add(f, named)
+			endpoints := c.ingressEvents(f, changes)
 			for _, input := range f.Inputs {
 				update := byInput[input]
 				update.add(f, named)
+				update.endpoints = append(update.endpoints, endpoints...)
 				byInput[input] = update
 			}
 		}

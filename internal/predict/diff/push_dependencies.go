@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // dependsOn reports whether istiod considers an event for the proxies of a pair. Their old scope counts as well as the new one
@@ -46,7 +47,7 @@ func (c *comparer) isScoped(p *pair, kind string) bool {
 
 // dependsOnService is dependsOn for a change of the event's services.
 func (c *comparer) dependsOnService(p *pair, e *event) bool {
-	if serves(p, e) || p.head.Kind == result.Waypoint {
+	if serves(p, e) || p.head.Kind == result.Waypoint || c.exposesGateway(p, e.service) {
 		return true
 	}
 	namespace := c.comparedNamespace(p, e)
@@ -167,4 +168,15 @@ func serves(p *pair, e *event) bool {
 	return slices.ContainsFunc(p.head.Resources.CDS, func(r *result.Resource) bool {
 		return strings.HasPrefix(r.Name, "inbound|") && slices.Contains(e.hosts, r.Service)
 	})
+}
+
+// exposesGateway is like serves for gateways, which have no inbound clusters. A saved report does not show it.
+func (c *comparer) exposesGateway(p *pair, service object) bool {
+	if c.head.snapshot == nil || p.head.Kind != result.Router || service.kind != "Service" || service.namespace != p.head.Namespace {
+		return false
+	}
+	key := snapshot.Key{Kind: service.kind, Namespace: service.namespace, Name: service.name}
+	svc := snapshot.Find(c.head.snapshot.In(service.cluster).Services, key)
+	pod := c.head.pod(object{"Pod", service.namespace, p.names[0], service.cluster})
+	return svc != nil && pod != nil && snapshot.Selects(svc.Spec.Selector, pod.Labels)
 }

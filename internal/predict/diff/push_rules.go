@@ -11,12 +11,13 @@ import (
 // pushRules are the version differences and feature flags that affect an istiod's pushes.
 type pushRules struct {
 	mesh.PushBehaviors
-	filtersGatewayClusters bool
-	proxiesFetchJWKS       bool
-	authorizesRoutes       bool
-	skipsHiddenServices    bool
-	tracksUnreadyPods      bool
-	plane                  *result.ControlPlane
+	filtersGatewayClusters   bool
+	proxiesFetchJWKS         bool
+	authorizesRoutes         bool
+	skipsHiddenServices      bool
+	tracksUnreadyPods        bool
+	routesIngressToWaypoints bool
+	plane                    *result.ControlPlane
 }
 
 // reads reports whether istiod watches the resource of an event, before or after the change.
@@ -86,6 +87,7 @@ func pushRulesOf(plane *result.ControlPlane) pushRules {
 	flags := mesh.FlagsOf(version, plane.Flags)
 	rules.tracksUnreadyPods = behaviors.WorkloadHealth && (flags.SendUnhealthyEndpoints || flags.AutoSendUnhealthyEndpoints)
 	rules.filtersGatewayClusters = flags.FilterGatewayClusterConfig
+	rules.routesIngressToWaypoints = flags.IngressWaypointRouting
 	rules.authorizesRoutes = flags.HTTPRouteAuth
 	rules.proxiesFetchJWKS = slices.Contains([]string{"hybrid", "true", "envoy"}, flags.RemoteJWKS)
 	rules.GatewayRoutesSkipClusters = rules.GatewayRoutesSkipClusters && !rules.filtersGatewayClusters
