@@ -64,8 +64,9 @@ func TestDiffPushes(t *testing.T) {
 				if len(sent) > 0 {
 					proxies++
 				}
-				if name == "pod-label" || filepath.Base(filepath.Dir(file)) == "ambient" {
-					continue // the audit of one proxy lacks the other pods, and the services that ztunnel receives
+				needsPods := name == "pod-label" || name == "gateway-service-added"
+				if needsPods || filepath.Base(filepath.Dir(file)) == "ambient" {
+					continue // the audit of one proxy lacks the pods, and the services that ztunnel receives
 				}
 				one := audit.Selection{Namespace: p.Namespace, Pod: p.Name}
 				have := predictedTypes(audit.Compare(one.Narrow(before), one.Narrow(after), base, head))
