@@ -2,8 +2,12 @@ package change
 
 import (
 	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
@@ -11,7 +15,7 @@ import (
 
 const supplyGateway = "Add the gateway's manifests " + effect.ToInput + ", or use --on with a cluster snapshot"
 
-// movesBetweenGateways covers a host that moves to another Gateway, if either is assumed. Nothing shows whether they share pods.
+// movesBetweenGateways covers a host that moves to another Gateway, if nothing shows whether the two share pods.
 func (c *classifier) movesBetweenGateways(v *verdict) dataplane.Doubt {
 	if !v.losesGatewayRoute() {
 		return dataplane.Doubt{}
@@ -21,12 +25,28 @@ func (c *classifier) movesBetweenGateways(v *verdict) dataplane.Doubt {
 		for joined, isJoinedAssumed := range after {
 			_, isKept := after[left]
 			_, isOld := before[joined]
-			if !isKept && (isLeftAssumed || isJoinedAssumed && !isOld) {
+			switch {
+			case isKept:
+			case isLeftAssumed || isJoinedAssumed && !isOld:
 				return dataplane.Doubt{Text: "but the host moves to another Gateway, and one of the two is not in the input", NextStep: supplyGateway}
+			case !isOld && c.mayShareAssumedPods(v.Client.Pods[reach.Base], joined):
+				return dataplane.Doubt{Text: "but the host moves to another Gateway, which might select the same pods", NextStep: supplyGateway}
 			}
 		}
 	}
 	return dataplane.Doubt{}
+}
+
+// mayShareAssumedPods reports whether a Gateway of the head might select the real pods behind a placeholder, which can be nil.
+// A placeholder has only the labels that the input implies. The Gateway is given as NAMESPACE/NAME.
+func (c *classifier) mayShareAssumedPods(pod *dataplane.Pod, gateway string) bool {
+	namespace, name, _ := strings.Cut(gateway, "/")
+	g := snapshot.Find(c.Networks[reach.Head].Mesh.Snapshot.Gateways, snapshot.Key{Kind: "Gateway", Namespace: namespace, Name: name})
+	if pod == nil || !pod.Placeholder() || g == nil {
+		return false
+	}
+	selector := g.Spec.GetSelector()
+	return !labels.Conflicts(selector, pod.Labels) && !snapshot.Selects(selector, pod.Labels)
 }
 
 // dependsOnReading covers a gateway that has several placeholders. A failure is certain only if each of them loses the request.

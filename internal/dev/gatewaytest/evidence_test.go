@@ -105,6 +105,18 @@ func TestSimilarNames(t *testing.T) {
 	})
 }
 
+// If both Gateways select the same pods, their Service can forward port 80 to 8080.
+func TestMoveBetweenGatewaysWithoutPods(t *testing.T) {
+	public := publicGateway("80") + route("api")
+	old := func(selector string) string {
+		return strings.NewReplacer("public", "old", "app: ingress", selector, "*.", "web.").Replace(publicGateway("8080") + route("web"))
+	}
+	checkCases(t, []testCase{
+		{"compatible selectors", public + old("tier: front"), public + route("web"), incomplete, "might select the same pods"},
+		{"conflicting selectors", public + old("app: other"), public + route("web"), fails, "web.example.com"},
+	})
+}
+
 // The input installs istiod and an ingress gateway. Only the cluster shows whether the egress gateway exists.
 func TestEgressGatewayBesideAnInstalledGateway(t *testing.T) {
 	exit := &pods{peer: peer{namespace: "istio-system"}, name: "exit", services: []*service{{name: "exit"}}}
