@@ -131,6 +131,7 @@ func TestEgressGatewayBesideAnInstalledGateway(t *testing.T) {
 		meshtest.Object("Service", "istio-system/exit", "selector: {app: exit}", "ports: [{name: tls, port: 443}]")
 	checkCases(t, []testCase{
 		{"new route", direct, routed, incomplete, "whether the cluster has this Service"},
+		{"added gateway", routed, routed + proxy, passes, ""},
 		{"deleted gateway", routed + proxy, routed, fails, externalHost},
 	})
 }
