@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/cause"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
@@ -89,6 +91,7 @@ type Pass struct {
 
 	routingListeners xdslist.Segments[*result.Resource, []*result.Resource] // see routingResources
 	originatesTLS    map[*result.Resource]bool                              // by cluster; see opens
+	destinations     sets.Set[string]                                       // see routeDestinations
 
 	byNamespace    map[string][]*result.Group // "" has all groups; see guarded
 	gatewayGroups  []*result.Group            // see gateways
