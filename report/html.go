@@ -34,7 +34,8 @@ func LintHTML(out io.Writer, l *result.Lint, input string) error {
 	}
 	blocking, limitations := htmlreport.Limitations(l.Diagnostics, l.Gaps)
 	page.Add(blocking, rules.Section("To read about a rule, run: kubectl mesh-audit lint RULE"),
-		findingsSection("Findings", l.Findings, l.Rules), inconclusive.Section("These checks depend on resources outside the input."), limitations)
+		findingsSection("Findings", l.Findings, l.Rules),
+		inconclusive.Section("These checks depend on resources outside the input."), limitations)
 	return page.Write(out)
 }
 

@@ -171,7 +171,8 @@ func countEnrolled(d *result.Diff, base, head *dataplane.Network, selected selec
 	if slices.ContainsFunc(d.Calls, opensEgress) {
 		message := effect.Problem("ztunnel does not enforce REGISTRY_ONLY, so the workloads that move to ambient mode can reach any host.").
 			Next("Restrict their egress with a NetworkPolicy, or check that they need no restriction.")
-		d.Gaps = append(d.Gaps, effect.Bind(effect.Unknown(effect.EgressUnrestricted, result.Ref{}, message), slices.Sorted(maps.Keys(workloads))))
+		gap := effect.Unknown(effect.EgressUnrestricted, result.Ref{}, message)
+		d.Gaps = append(d.Gaps, effect.Bind(gap, slices.Sorted(maps.Keys(workloads))))
 	}
 }
 

@@ -99,10 +99,10 @@ func (u universe) selected(kind attributeKind, selector *metav1.LabelSelector) i
 // withLabel knows the labels that repeat a namespace's name: the one that Kubernetes sets, and the older convention "name".
 func withLabel(a attribute, pattern string) identity {
 	labeled := condition{attribute: a, pattern: pattern}
-	switch {
-	case a == attribute{namespaceLabel, corev1.LabelMetadataName}:
+	switch a {
+	case attribute{namespaceLabel, corev1.LabelMetadataName}:
 		return identity{inNamespace(pattern)}
-	case a == attribute{namespaceLabel, "name"}:
+	case attribute{namespaceLabel, "name"}:
 		return identity{labeled, inNamespace(pattern)}
 	}
 	return identity{labeled}

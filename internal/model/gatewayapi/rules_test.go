@@ -141,7 +141,8 @@ func inputOf(t *testing.T, objects []string) *gatewayapi.Input {
 		Flags: gatewayapi.Flags{Enabled: true, Manual: true, Controller: "istio.io/gateway-controller", DefaultClass: "istio"},
 		Behaviours: gatewayapi.Behaviours{
 			StableGateways: true, ListenerConflicts: true, ListenerSets: true, StableTLS: true, StableTCP: true, StableBackendTLS: true, TildeNames: true, MergedKinds: true,
-			HeaderValues: true, CORS: true, CORSWildcards: true, LenientMirrors: true, Retries: true, SNIWithinListener: true, TerminatedTLSRoute: true, WaypointOwners: true, PolicySections: true,
+			HeaderValues: true, CORS: true, CORSWildcards: true, LenientMirrors: true, Retries: true,
+			SNIWithinListener: true, TerminatedTLSRoute: true, WaypointOwners: true, PolicySections: true,
 		},
 		Service: func(_, name string) *snapshot.Config[*corev1.ServiceSpec] {
 			if name != "web" {

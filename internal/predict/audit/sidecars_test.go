@@ -13,19 +13,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/results/xdslist"
 )
 
-// weights are the counts and bytes of each proxy.
-func weights(a *result.Audit) map[string]result.Group {
-	groups := map[string]result.Group{}
-	for _, g := range a.Groups {
-		groups[g.ID] = result.Group{Counts: g.Counts, Bytes: g.Bytes}
-	}
-	out := map[string]result.Group{}
-	for _, p := range a.Proxies {
-		out[p.Revision+"/"+p.Namespace+"/"+p.Name] = groups[p.Group]
-	}
-	return out
-}
-
 // withNarrowSidecars returns a shallow copy of a snapshot, in which each namespace imports only itself and the next one.
 func withNarrowSidecars(snap *snapshot.Snapshot) *snapshot.Snapshot {
 	out := *snap

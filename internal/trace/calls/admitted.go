@@ -127,41 +127,6 @@ func (w *witnesses) having(c Call, terms []term, m *manager) []Call {
 	return s.settle(slices.DeleteFunc(terms, func(t term) bool { return t.of == ofClaim }))
 }
 
-// principals are the names that policies have for callers.
-func (p *Proxy) principals() (out []*nameMatcher) {
-	p.eachPrincipal(func(id *rbacv3.Principal) {
-		if by, ok := id.GetIdentifier().(*rbacv3.Principal_Authenticated_); ok {
-			out = append(out, by.Authenticated.GetPrincipalName())
-		}
-	})
-	return out
-}
-
-// eachPrincipal visits all that policies say of callers.
-func (p *Proxy) eachPrincipal(visit func(*rbacv3.Principal)) {
-	var add func(*rbacv3.Principal)
-	add = func(id *rbacv3.Principal) {
-		visit(id)
-		for _, each := range slices.Concat(id.GetAndIds().GetIds(), id.GetOrIds().GetIds()) {
-			add(each)
-		}
-		if id.GetNotId() != nil {
-			add(id.GetNotId())
-		}
-	}
-	for _, l := range p.listeners {
-		for _, c := range l.chains {
-			for _, rules := range c.rules() {
-				for _, policy := range rules.GetPolicies() {
-					for _, id := range policy.GetPrincipals() {
-						add(id)
-					}
-				}
-			}
-		}
-	}
-}
-
 // rules are the policies that the chain's filters enforce.
 func (c *chain) rules() (out []*rbacv3.RBAC) {
 	c.decode()
