@@ -7,6 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
@@ -17,10 +18,11 @@ const supplyGateway = "Add the gateway's manifests " + effect.ToInput + ", or us
 
 // movesBetweenGateways covers a host that moves to another Gateway, if nothing shows whether the two share pods.
 func (c *classifier) movesBetweenGateways(v *verdict) dataplane.Doubt {
-	if !v.losesGatewayRoute() {
+	pod, host := c.lostGatewayHost(v)
+	if host == "" {
 		return dataplane.Doubt{}
 	}
-	before, after := gatewaysOf(c.Networks[reach.Base].Mesh, v.Request.Host), gatewaysOf(c.Networks[reach.Head].Mesh, v.Request.Host)
+	before, after := gatewaysOf(c.Networks[reach.Base].Mesh, host), gatewaysOf(c.Networks[reach.Head].Mesh, host)
 	for left, isLeftAssumed := range before {
 		for joined, isJoinedAssumed := range after {
 			_, isKept := after[left]
@@ -29,12 +31,31 @@ func (c *classifier) movesBetweenGateways(v *verdict) dataplane.Doubt {
 			case isKept:
 			case isLeftAssumed || isJoinedAssumed && !isOld:
 				return dataplane.Doubt{Text: "but the host moves to another Gateway, and one of the two is not in the input", NextStep: supplyGateway}
-			case !isOld && c.mayShareAssumedPods(v.Client.Pods[reach.Base], joined):
+			case !isOld && c.mayShareAssumedPods(pod, joined):
 				return dataplane.Doubt{Text: "but the host moves to another Gateway, which might select the same pods", NextStep: supplyGateway}
 			}
 		}
 	}
 	return dataplane.Doubt{}
+}
+
+// lostGatewayHost returns the gateway that stops serving a request, and the host of the request's route. That host can be empty.
+// A TCP connection is addressed to the gateway's Service, so only its destination identifies the route.
+func (c *classifier) lostGatewayHost(v *verdict) (gateway *dataplane.Pod, host string) {
+	before := v.Before.Worst
+	at := slices.IndexFunc(before.Steps, func(s *dataplane.Step) bool { return s.Flow != nil && s.Flow.At.IsGateway() })
+	if at >= 0 && v.Request.Scheme == dataplane.TCP && v.After.Worst.Outcome.Reason == dataplane.NoListener {
+		gateway = before.Steps[at].Flow.At
+		for _, vs := range gateway.Proxy().View.VirtualServices {
+			if len(inventory.GatewaysOf(vs)) > 0 && len(vs.Spec.GetHosts()) > 0 && routesTo(vs.Spec.GetTcp(), before.Backend().Host) {
+				return gateway, vs.Spec.GetHosts()[0]
+			}
+		}
+	}
+	if v.losesGatewayRoute() {
+		return v.Client.Pods[reach.Base], v.Request.Host
+	}
+	return nil, ""
 }
 
 // mayShareAssumedPods reports whether a Gateway of the head might select the real pods behind a placeholder, which can be nil.

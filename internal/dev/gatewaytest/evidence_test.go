@@ -111,7 +111,16 @@ func TestMoveBetweenGatewaysWithoutPods(t *testing.T) {
 	old := func(selector string) string {
 		return strings.NewReplacer("public", "old", "app: ingress", selector, "*.", "web.").Replace(publicGateway("8080") + route("web"))
 	}
+	database := strings.Replace(backend("db"), "name: http", "name: tcp", 1) + publicGateway("80")
+	tcpAt := func(name, selector string) string {
+		return meshtest.Object("Gateway", "edge/"+name, "selector: {"+selector+"}",
+			"servers: [{port: {number: 5432, name: tcp, protocol: TCP}, hosts: [db.example.com]}]") +
+			meshtest.Object("VirtualService", "shop/db", "hosts: [db.example.com]", "gateways: [edge/"+name+"]",
+				"tcp: [{route: [{destination: {host: db}}]}]")
+	}
 	checkCases(t, []testCase{
+		{"TCP", database + tcpAt("old", "app: ingress"), database + tcpAt("new", "tier: front"), incomplete, "might select the same pods"},
+		{"deleted TCP route", database + tcpAt("old", "app: ingress"), database, fails, ""},
 		{"compatible selectors", public + old("tier: front"), public + route("web"), incomplete, "might select the same pods"},
 		{"conflicting selectors", public + old("app: other"), public + route("web"), fails, "web.example.com"},
 	})
