@@ -152,7 +152,7 @@ func (c *comparer) routing(p *pair, e *event) sent {
 func (c *comparer) endpoints(p *pair, e *event) sent {
 	rules := c.rulesOf(p)
 	var s sent
-	hasEndpoints := !e.newAccounts && c.dependsOn(p, e)
+	hasEndpoints := len(e.hosts) > 0 && !e.newAccounts && c.dependsOn(p, e)
 	if hasEndpoints {
 		s.eds = extent{any: true, hosts: e.hosts}
 	}
