@@ -61,7 +61,7 @@ func isReplicaOf(other, pod *snapshot.Pod) bool {
 // awaitedSettings names the results of a pod's next restart that can change the outcome of requests.
 func (x *injector) awaitedSettings(pod *snapshot.Pod, revisionsDiffer func(from, to string) bool) []string {
 	if pod.Proxy == nil || !x.awaitsMove(pod) {
-		return slices.DeleteFunc(x.pendingSettings(pod), func(name string) bool { return !effect.DecidesRequests(name) })
+		return slices.DeleteFunc(x.pendingSettings(pod), func(name string) bool { return !x.decidesRequests(pod, name) })
 	}
 	from, to := x.Current(pod), x.Target(pod)
 	changesProxy := slices.ContainsFunc(x.differences(pod.Proxy, x.restarted(*pod).Proxy), effect.DecidesRequests)
@@ -69,6 +69,14 @@ func (x *injector) awaitedSettings(pod *snapshot.Pod, revisionsDiffer func(from,
 		return []string{"revision " + to}
 	}
 	return nil
+}
+
+func (x *injector) decidesRequests(pod *snapshot.Pod, setting string) bool {
+	if setting == "ISTIO_META_ENABLE_HBONE" { // a waypoint accepts HBONE without it (Istio pilot/pkg/model, EnableHBONEListen)
+		gateway := x.GatewayOf(pod)
+		return gateway == nil || !gateway.IsWaypoint()
+	}
+	return effect.DecidesRequests(setting)
 }
 
 // restarted returns a pod after its next restart in an unchanged mesh.

@@ -54,6 +54,19 @@ func TestDifferences(t *testing.T) {
 	}
 }
 
+func TestVariableOverridesProxyMetadata(t *testing.T) {
+	var comparer proxyconfig.Comparer
+	withVariable := func(config, value string) []snapshot.EnvVar {
+		return append(environment(config), snapshot.EnvVar{Name: "ISTIO_META_A", Value: value})
+	}
+	injected := withVariable("proxyMetadata: {ISTIO_META_A: a}", "a")
+	for value, want := range map[string][]string{"a": nil, "b": {"ISTIO_META_A"}, "": {"ISTIO_META_A"}} {
+		if got := comparer.Differences(withVariable("", value), injected); !slices.Equal(got, want) {
+			t.Errorf("with the value %q, the differences are %q, want %q", value, got, want)
+		}
+	}
+}
+
 func FuzzParse(f *testing.F) {
 	f.Add("{drainDuration: 1m, proxyMetadata: {A: b}, tracing: {sampling: 1.5}, proxyHeaders: {server: {}}}")
 	f.Add("concurrency: many")

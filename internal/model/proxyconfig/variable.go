@@ -70,7 +70,9 @@ func (c *Comparer) Differences(a, b []snapshot.EnvVar) []string {
 	if _, isKnown := c.differences[configs]; !isKnown {
 		c.differences[configs] = differences(configs[0], configs[1])
 	}
-	names := slices.Clone(c.differences[configs])
+	// A variable of the container overrides the proxyMetadata entry of that name (Istio pkg/bootstrap/config.go, GetNodeMetaData).
+	isOverridden := func(name string) bool { return Lookup(a, name).Value != "" && Lookup(b, name).Value != "" }
+	names := slices.DeleteFunc(slices.Clone(c.differences[configs]), isOverridden)
 	for _, v := range slices.Concat(a, b) {
 		if v.Name != Variable && Lookup(a, v.Name) != Lookup(b, v.Name) {
 			names = append(names, v.Name)
