@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 	"github.com/mesh-audit/mesh-audit/internal/load/input"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/resource/edits"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
@@ -30,15 +31,24 @@ func (o Options) compare(ctx context.Context, base, head *input.Mesh) (*result.D
 	}
 	contest := precedence.Find(base.Snapshot, head.Snapshot, byName)
 	first := o.severityOf(byName)
+	if o.IsProbe && first == result.GateFailed && hasUncontestedFailure(byName, contest) && !edits.NoShortcuts {
+		return byName, nil
+	}
+	unreported := o
+	unreported.hidesOrder = true
 	for _, order := range contest.Orders() {
-		other, err := o.compareInOrder(ctx, base, head, order, byName)
+		other, err := unreported.compareInOrder(ctx, base, head, order, byName)
 		if err != nil {
 			return nil, err
 		}
 		better, worse := byName, other
 		switch second := o.severityOf(other); {
 		case first == result.GateFailed && second != result.GateFailed:
-			better, worse = other, byName
+			worse = byName
+			better, err = o.compareInOrder(ctx, base, head, order, byName) // the report needs the apply order
+			if err != nil {
+				return nil, err
+			}
 		case first == second, second == result.GatePassed:
 			continue
 		}
@@ -47,6 +57,24 @@ func (o Options) compare(ctx context.Context, base, head *input.Mesh) (*result.D
 		return better, nil
 	}
 	return byName, nil
+}
+
+// hasUncontestedFailure reports whether a request fails only because of edits to resources that compete with no other.
+func hasUncontestedFailure(d *result.Diff, contest *precedence.Contest) bool {
+	competing := sets.New[snapshot.Key]()
+	for _, pair := range contest.Pairs {
+		competing.Insert(inventory.KeyOf(pair[0]), inventory.KeyOf(pair[1]))
+	}
+	uncontested := sets.New[string]()
+	for i := range d.Inputs {
+		if !competing.Has(inventory.KeyOf(d.Inputs[i].Ref())) {
+			uncontested.Insert(d.Inputs[i].ID)
+		}
+	}
+	isCompeting := func(why result.Cause) bool { return competing.Has(inventory.KeyOf(why.Object)) }
+	return slices.ContainsFunc(d.Unaccepted().Calls, func(c result.CallChange) bool {
+		return effect.IsLost(&c) && len(c.Causes) > 0 && uncontested.HasAll(c.Causes...) && !slices.ContainsFunc(c.Why, isCompeting)
+	})
 }
 
 // severityOf is like resultOf, but a mere difference passes.

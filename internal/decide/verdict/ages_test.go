@@ -9,6 +9,8 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/load/input"
+	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 )
 
 const agesGateway = `---
@@ -124,6 +126,27 @@ func TestRenamingChangesNoVerdict(t *testing.T) {
 				if d.Result != result.GateIncomplete || !slices.ContainsFunc(d.Gaps, namesEdit) {
 					t.Errorf("%s %v: %s, want incomplete: %+v", r.kind, names, d.Result, d.Reasons)
 				}
+			}
+		}
+	}
+}
+
+func TestProbeHasTheSameVerdict(t *testing.T) {
+	t.Chdir(t.TempDir())
+	request := settings.Request{NoFile: true}
+	request.Sides.Base = "old.yaml"
+	request.Sides.Head = "new.yaml"
+	request.FailOn = []string{"lost"}
+	probe := func(_ *input.Mesh, o Options, analyze Analysis) (*result.Diff, error) {
+		o.IsProbe = true
+		return analyze(o)
+	}
+	for _, r := range rivalries {
+		base, head := r.meshes("a", "z")
+		for otherEdit, want := range map[string]result.GateResult{"": result.GateIncomplete, denyAll: result.GateFailed} {
+			files{"old.yaml": base, "new.yaml": head + otherEdit}.write(t)
+			if got := summarize(runPlan(t, request, PlanOptions{Around: probe})); !strings.Contains(got, string(want)) {
+				t.Errorf("%s: %s, want %s", r.kind, got, want)
 			}
 		}
 	}

@@ -105,6 +105,7 @@ func (o Options) compareAsIs(ctx context.Context, base, head *input.Mesh) (_ *re
 	findings := o.startLint(before.computed, after.computed)
 	options := change.Options{Select: o.Select, Traffic: seen, Validator: o.Validator, Analyzer: o.Lint.Analyzer, Progress: o.showStage}
 	options.HidesPotentialFailures = o.ShortReport && gate.CanFail(o.Conditions)
+	options.OmitsOrder = (o.IsProbe || o.hidesOrder) && !gate.NeedsVerifiedOrder(o.Conditions)
 	options.Explain = func(calls []result.CallChange) []result.Gap { return explain.Failures(after.Mesh, after.Audit, calls) }
 	d, dependsOnReadiness, err := change.DiffForCheck(ctx, before.Side, after.Side, o.check(), options)
 	if err == nil && gate.NeedsVerifiedOrder(o.Conditions) {

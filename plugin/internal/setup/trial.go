@@ -132,6 +132,7 @@ func (t *trial) check(ctx context.Context, sides input.Sides) (*result.Diff, err
 					t.unserved = append(t.unserved, gap)
 				}
 			}
+			o.IsProbe = true
 			return analyze(o)
 		},
 	})
