@@ -110,11 +110,15 @@ func (c *comparison) listeners(index *listenerIndex) {
 // unshadowed reports filter chains that a conflict suppresses today. Once the winner of the
 // conflict is removed, such a chain can capture traffic for other hosts.
 func (c *comparison) unshadowed() {
+	remaining := c.before.LDS // both lists are sorted by name
 	for _, r := range c.after.LDS {
-		before := xdslist.Find(c.before.LDS, r.Name)
-		if before == nil {
+		for len(remaining) > 0 && remaining[0].Name < r.Name {
+			remaining = remaining[1:]
+		}
+		if len(remaining) == 0 || remaining[0].Name != r.Name {
 			continue
 		}
+		before := remaining[0]
 		for i := range r.Parts {
 			part := &r.Parts[i]
 			if part.Service != "" && !hasDestinations(before, part.To, i) && len(targetHosts(part)) > 0 {

@@ -55,9 +55,9 @@ func Compute(snap *snapshot.Snapshot, o Options) (*Computation, error) {
 	return newRun(mesh.New(snap), o, nil).all()
 }
 
-// shareAcrossSidecars gives a run with other Sidecars the computation's clusters, load assignments and inbound listeners.
+// shareAcrossScopes gives the computation's clusters, load assignments and listeners to a run with other Sidecars or Service exports.
 // With 4,000 services, that saves 7% of the CPU time of suggest.
-func (c *Computation) shareAcrossSidecars(r *run) {
+func (c *Computation) shareAcrossScopes(r *run) {
 	if len(c.batches) == len(r.mesh.Views) && !edits.NoShortcuts {
 		r.like = c.batches
 		r.sameInbound = c.batches
@@ -136,8 +136,9 @@ func (c *Computation) ChangeTo(m *Mesh, progress func(done, total int)) (*Comput
 // reports that it is known and worth computing those alone.
 func (c *Computation) touched(r *run) (namespaces map[string]bool, few bool) {
 	edited := edits.Between(c, r)
-	if r.o.Details && edited.OnlySidecars() || edits.ReplacesSidecars(c.mesh.Snapshot, r.mesh.Snapshot) {
-		c.shareAcrossSidecars(r)
+	base, head := c.mesh.Snapshot, r.mesh.Snapshot
+	if r.o.Details && edited.OnlySidecars() || edits.ReplacesSidecars(base, head) || edits.MovesExports(base, head) {
+		c.shareAcrossScopes(r)
 	}
 	isComparable := r.o.Details && c.batches != nil && len(c.mesh.Views) == len(r.mesh.Views)
 	if !isComparable || !edited.CoversConfig && !edited.OnlyRoutes {

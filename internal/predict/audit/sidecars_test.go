@@ -2,6 +2,8 @@ package audit_test
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"testing"
 
 	networking "istio.io/api/networking/v1alpha3"
@@ -63,4 +65,32 @@ func TestChangeOfSidecarsBuildsNoClusterAgain(t *testing.T) {
 	if messages(before.Audit) != messages(after.Audit) {
 		t.Error("the cluster, its endpoints or the inbound listener were built again")
 	}
+}
+
+func TestChangeOfExportsEqualsCompleteBuild(t *testing.T) {
+	withoutObjects := audit.Options{Brief: true, Parts: true, Digests: true, Messages: true}
+	for seed := range meshtest.Seeds(2, 20) {
+		for i, base := range meshtest.Load(t, meshtest.NewRandom(seed).String(), meshtest.Teams(seed, 1)[0]) {
+			for _, exportTo := range []string{".", ".,istio-system", "~"} {
+				name := fmt.Sprintf("seed %d, mesh %d, exportTo %s", seed, i, exportTo)
+				head := withExports(base, exportTo)
+				checkChangeWith(t, name, base, head, withoutObjects)
+				checkChangeWith(t, name+", reversed", head, base, withoutObjects)
+				checkChange(t, name+", with details", base, head)
+			}
+		}
+	}
+}
+
+// withExports annotates every second Service.
+func withExports(base *snapshot.Snapshot, exportTo string) *snapshot.Snapshot {
+	head := *base
+	head.Services = slices.Clone(base.Services)
+	for i := 0; i < len(head.Services); i += 2 {
+		annotations := map[string]string{}
+		maps.Copy(annotations, head.Services[i].Annotations)
+		annotations["networking.istio.io/exportTo"] = exportTo
+		head.Services[i].Annotations = annotations
+	}
+	return &head
 }

@@ -26,7 +26,10 @@ type ambientChanges struct {
 func (a *ambientChanges) add(pushed deliveries, inputs []string) {
 	a.all.with(pushed)
 	for _, input := range inputs {
-		a.byInput[input] = deliveries{}.with(a.byInput[input]).with(pushed)
+		if a.byInput[input] == nil {
+			a.byInput[input] = deliveries{}
+		}
+		a.byInput[input].with(pushed)
 	}
 }
 
@@ -91,11 +94,14 @@ func (c *comparer) ambientCauses(x *pairView, f *found) []int {
 	if causes := c.changed(named); len(causes) > 0 {
 		return causes
 	}
+	if f.Type != "wads" && f.Kind != result.Changed {
+		return nil
+	}
 	var causes []int
 	for i := range c.out.Inputs {
 		o := objectOf(c.out.Inputs[i].Ref())
 		inScope := source.namespace == "" || o.namespace == source.namespace || c.isRoot(o.namespace)
-		if o.kind == "PeerAuthentication" && inScope && (f.Type == "wads" || f.Kind == result.Changed) {
+		if o.kind == "PeerAuthentication" && inScope {
 			causes = append(causes, i)
 		}
 	}

@@ -139,6 +139,10 @@ type comparer struct {
 
 	evidence, contentEvidence []evidence // see chooseEvidence
 
+	servicesByHost                         evidenceCache[string]
+	endpointsByService, deployersByService evidenceCache[object]
+	lastCauses                             causeList // see idsOf
+
 	resizedLists map[[2]sizedList][]resizedResource // see resizedResources
 
 	filterPolicies map[string][]int      // see indexFilterPolicies

@@ -2,6 +2,7 @@ package diff
 
 import (
 	"encoding/json"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/labels"
 
@@ -13,19 +14,19 @@ import (
 // from: their EndpointSlices; where those are assumed, the workloads whose pods
 // the service selects; WorkloadEntries of the service's namespace likewise.
 func (c *comparer) endpointObjects(_ *pairView, f *found) []object {
-	var out []object
-	for _, s := range c.serviceEvidence(nil, f) {
-		assumed := c.inputs.completed[s]
-		out = append(out, c.makers().slices[s]...)
-		for _, o := range c.makers().others[s.namespace] {
-			isWorkload := effect.IsWorkload(o.kind)
-			if o.kind == "WorkloadEntry" || assumed == isWorkload && (!isWorkload || c.selects(s, o)) {
-				out = append(out, o)
-			}
+	return c.endpointsByService.all(c.serviceEvidence(nil, f), c.endpointObjectsOf)
+}
+
+func (c *comparer) endpointObjectsOf(service object) []object {
+	assumed := c.inputs.completed[service]
+	out := slices.Clone(c.makers().slices[service])
+	for _, o := range c.makers().others[service.namespace] {
+		isWorkload := effect.IsWorkload(o.kind)
+		if o.kind == "WorkloadEntry" || assumed == isWorkload && (!isWorkload || c.selects(service, o)) {
+			out = append(out, o)
 		}
-		out = append(out, s)
 	}
-	return out
+	return append(out, service)
 }
 
 // endpointMakers are the changed inputs that endpoints are made from.

@@ -105,18 +105,20 @@ func (c *comparer) refusalEvidence(x *pairView, f *found) (out []object) {
 
 // deployerEvidence is the objects of the Gateway API by which istiod makes the services
 // that the change is sent for: the Gateway whose pods one selects, and its ListenerSets.
-func (c *comparer) deployerEvidence(x *pairView, f *found) (out []object) {
-	for _, service := range c.serviceEvidence(x, f) {
-		for _, s := range c.selections(service) {
-			gateway := object{gatewayKind, service.namespace, s.Spec.Selector["gateway.networking.k8s.io/gateway-name"], service.cluster}
-			if gateway.name == "" {
-				continue
-			}
-			out = append(out, gateway)
-			for o := range c.inputs.byObject {
-				if o.kind == "ListenerSet" && c.parentOf(o) == gateway {
-					out = append(out, o)
-				}
+func (c *comparer) deployerEvidence(x *pairView, f *found) []object {
+	return c.deployersByService.all(c.serviceEvidence(x, f), c.deployersOf)
+}
+
+func (c *comparer) deployersOf(service object) (out []object) {
+	for _, s := range c.selections(service) {
+		gateway := object{gatewayKind, service.namespace, s.Spec.Selector["gateway.networking.k8s.io/gateway-name"], service.cluster}
+		if gateway.name == "" {
+			continue
+		}
+		out = append(out, gateway)
+		for o := range c.inputs.byObject {
+			if o.kind == "ListenerSet" && c.parentOf(o) == gateway {
+				out = append(out, o)
 			}
 		}
 	}

@@ -71,7 +71,7 @@ func (b *Builder) DigestContents() { b.run.Digests = true }
 func (b *Builder) RetainMessages() { b.run.Retain = true }
 
 // ShareWith makes the builder share its clusters and load assignments with another one with the same options,
-// whose view differs at most in its Sidecars. They can build concurrently.
+// whose view differs at most in its Sidecars and Service exports. They can build concurrently.
 func (b *Builder) ShareWith(other *Builder) { b.clusters.ShareWith(other.clusters) }
 
 // Keep makes the builder hand over each message that it measures. It has to be a

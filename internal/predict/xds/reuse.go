@@ -50,5 +50,5 @@ func (b *Builder) internComposites(p *Projection) {
 }
 
 // ReuseInbound makes the builder share its listeners with another one with the same options, whose
-// mesh differs at most in its routes, DestinationRules, Sidecars and PeerAuthentications.
+// mesh differs at most in its routes, DestinationRules, Sidecars, Service exports and PeerAuthentications.
 func (b *Builder) ReuseInbound(other *Builder) { b.listeners.ReuseInbound(other.listeners) }

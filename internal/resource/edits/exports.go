@@ -3,11 +3,15 @@ package edits
 import (
 	"maps"
 	"reflect"
+	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
+
+const exportToAnnotation = "networking.istio.io/exportTo"
 
 // OfExports returns the edits of a shallow copy of a single cluster in which only the exportTo annotations of Services differ.
 // For any other head, it returns the zero List. Unlike Between, it needs no digests.
@@ -35,10 +39,18 @@ func OfExports(base, head *snapshot.Snapshot) List {
 	return l
 }
 
+// MovesExports reports whether head is a shallow copy of base in which other namespaces see some Services.
+// It is false if a Service is exported to no namespace on one side only, because istiod then withholds its endpoints.
+func MovesExports(base, head *snapshot.Snapshot) bool {
+	isHidden := func(svc *snapshot.Meta) bool { return strings.Contains(svc.Annotations[exportToAnnotation], "~") }
+	keepsEndpoints := func(x, y snapshot.Config[*corev1.ServiceSpec]) bool { return isHidden(&x.Meta) == isHidden(&y.Meta) }
+	return OfExports(base, head).Complete && slices.EqualFunc(base.Services, head.Services, keepsEndpoints)
+}
+
 func withoutExportTo(svc snapshot.Config[*corev1.ServiceSpec]) snapshot.Config[*corev1.ServiceSpec] {
 	others := map[string]string{}
 	maps.Copy(others, svc.Annotations)
-	delete(others, "networking.istio.io/exportTo")
+	delete(others, exportToAnnotation)
 	svc.Annotations = others
 	return svc
 }

@@ -20,5 +20,5 @@ func New(r *run.Run, patcher *patch.Patcher) *Builder {
 }
 
 // ShareWith makes the builder share its clusters and load assignments with another one with the same options,
-// whose view differs at most in its Sidecars. They can build concurrently.
+// whose view differs at most in its Sidecars and Service exports. They can build concurrently.
 func (b *Builder) ShareWith(other *Builder) { b.shared = other.shared }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"sync"
 
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
@@ -8,7 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/resource/edits"
 )
 
-// sharedCache has the clusters and load assignments of views that differ at most in their Sidecars.
+// sharedCache has the clusters and load assignments of views that differ at most in their Sidecars and Service exports.
 // Several builders can use it concurrently.
 type sharedCache struct {
 	clusters    byService[clusterKey, *clusterSet]
@@ -49,16 +50,39 @@ func (c *byService[K, V]) get(svc *mesh.Service, rest K, build func() V) V {
 }
 
 // sharedSet returns the clusters of a service port. Patches and DNS resolution can add reasons, exclusions and gaps,
-// which each builder must record, so such clusters are not shared.
+// which each builder must record, so clusters that have any are not shared.
 func (cb *clusterBuilder) sharedSet(key clusterKey, rule *scope.DestinationRule) *clusterSet {
 	svc := key.service
 	build := func() *clusterSet { return cb.buildSet(svc, key.port, rule, key.sniDNAT) }
-	recordsDecisions := key.shape.Value().patches != nil || resolvesByDNS(svc) || svc.Resolution == mesh.DynamicDNS
+	recordsDecisions := key.shape.Value().patches != nil || svc.Resolution == mesh.DynamicDNS
 	if recordsDecisions || !cb.Retain || edits.NoShortcuts { // a run without messages must stay small
 		return build()
 	}
 	key.service = nil
-	return cb.shared.clusters.get(svc, key, build)
+	if !resolvesByDNS(svc) {
+		return cb.shared.clusters.get(svc, key, build)
+	}
+	var own *clusterSet
+	shared := cb.shared.clusters.get(svc, key, func() *clusterSet {
+		if cb.recordsAnything(func() { own = build() }) {
+			return nil
+		}
+		return own
+	})
+	if set := cmp.Or(shared, own); set != nil {
+		return set
+	}
+	return build()
+}
+
+// recordsAnything runs a function, and reports whether it records an exclusion or a gap, even a known one.
+func (cb *clusterBuilder) recordsAnything(build func()) bool {
+	var exclusions []scope.Exclusion
+	found := cb.GapsOf(func() { exclusions = cb.Rec.During(build) })
+	for _, gap := range found {
+		cb.AddGap(gap)
+	}
+	return len(exclusions)+len(found) > 0
 }
 
 func (cb *clusterBuilder) sharedAssignment(key assignmentKey, subset string) assigned {

@@ -118,7 +118,7 @@ func (in *inboundBuilder) shapeKey() string {
 func (in *inboundBuilder) buildShape(patches *patch.Set) *inboundShape {
 	original, origins, ports := in.virtual()
 	var l *listenerv3.Listener
-	gaps := in.gapsOf(func() {
+	gaps := in.GapsOf(func() {
 		l, origins = in.patcher.Listener(original, origins, patches, networking.EnvoyFilter_SIDECAR_INBOUND)
 	})
 	for i, fc := range original.GetFilterChains() {

@@ -56,16 +56,6 @@ func (b *Builder) patchKey(patches *patch.Set) string {
 	return b.patchKeys[patches]
 }
 
-// gapsOf returns the gaps that a function finds, including those that the run already has. It does not add them to the run.
-func (b *Builder) gapsOf(build func()) []result.Gap {
-	earlier := b.Gaps
-	b.Gaps = nil
-	build()
-	found := b.Gaps
-	b.Gaps = earlier
-	return found
-}
-
 // recordPatches adds the reasons and gaps of a shape's patches. If the shape comes from another prediction, their
 // EnvoyFilters can have moved to other files or lines.
 func (in *inboundBuilder) recordPatches(r *result.Resource, shape *inboundShape) {

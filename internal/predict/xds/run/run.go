@@ -63,3 +63,13 @@ func (r *Run) AddGap(gap result.Gap) {
 		r.Gaps = append(r.Gaps, gap)
 	}
 }
+
+// GapsOf returns the gaps that a function finds, including those that the run already has. It does not add them to the run.
+func (r *Run) GapsOf(build func()) []result.Gap {
+	earlier := r.Gaps
+	r.Gaps = nil
+	build()
+	found := r.Gaps
+	r.Gaps = earlier
+	return found
+}
