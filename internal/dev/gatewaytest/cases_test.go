@@ -71,6 +71,8 @@ func TestRule(t *testing.T) {
 		"listeners: [{name: http, port: 80, protocol: HTTP}]"), "networking.istio.io", "gateway.networking.k8s.io", 1)
 	checkCases(t, []testCase{
 		{"first route", "", web, passes, "now succeed"},
+		{"committed pods", web + balancer("ingress", "port: 80"), web + balancer("ingress", "port: 80") + pods, passes, ""},
+		{"committed pods lose their Service", web + balancer("ingress", "port: 80"), web + pods, incomplete, "load balancer loses a port"},
 		{"broken first route", "", wrongPort, fails, "web.example.com"},
 		{"first route beside the pods", pods + balancer("ingress", "port: 80"), pods + balancer("ingress", "port: 80") + web, passes, ""},
 		{"first route beside a generated gateway", generated, generated + web, passes, ""},

@@ -17,7 +17,7 @@ func (f *fit) reportNeighbors(reading identities, placeholder gatewayPods, isGat
 	mightSelect := func(namespace string, selector map[string]string, showsEffect bool) bool {
 		selected := gatewayPods{namespace: namespace, labels: selector}.identity()
 		isKnown := func(x *index) bool { return x.hasWorkload(namespace, selector) }
-		isGateway := matchesAny(f.base.proxyLabels, selector)
+		isGateway := matchesAny(f.base.proxyLabels, selector) || f.commitsRunningGateway(namespace, selector)
 		switch {
 		case len(selector) == 0, snapshot.Selects(selector, placeholder.labels) && (namespace == "" || namespace == placeholder.namespace):
 			return false
@@ -49,6 +49,16 @@ func (f *fit) reportNeighbors(reading identities, placeholder gatewayPods, isGat
 			}
 		}
 	}
+}
+
+// commitsRunningGateway reports whether the change adds the pods of a gateway that a Service of the base already selects.
+func (f *fit) commitsRunningGateway(namespace string, selector map[string]string) bool {
+	return slices.ContainsFunc(f.head.proxyLabels, func(labels map[string]string) bool {
+		selectsPods := func(svc *corev1.Service) bool {
+			return len(svc.Spec.Selector) > 0 && !isSynthesized(svc.Labels) && snapshot.Selects(svc.Spec.Selector, labels)
+		}
+		return snapshot.Selects(selector, labels) && slices.ContainsFunc(f.base.services[namespace], selectsPods)
+	})
 }
 
 // losesTarget reports whether a Service stops forwarding a port as before. The new version is nil if it is deleted.
