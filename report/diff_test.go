@@ -245,8 +245,8 @@ func lostAndGained(n int) *result.Diff {
 		id := strconv.Itoa(i)
 		d.Inputs = append(d.Inputs, result.Input{ID: id, Kind: result.InputObject, Change: "changed", Head: result.Ref{Kind: "Service", Name: id, Source: result.Source{File: "b.yaml", Line: i + 1}}})
 		d.Changes = append(d.Changes,
-			result.Change{Kind: result.Gained, Type: "cds", Resource: "gained" + id, Inputs: []string{id}, Audience: "a1"},
-			result.Change{Kind: result.Lost, Type: "cds", Resource: "lost" + id, Inputs: []string{id}, Audience: "a1"})
+			result.Change{Kind: result.Gained, Type: "cds", Resource: "gained" + id, Inputs: []string{id}, Measured: true, Audience: "a1"},
+			result.Change{Kind: result.Lost, Type: "cds", Resource: "lost" + id, Inputs: []string{id}, Measured: true, Audience: "a1"})
 		d.Calls = append(d.Calls, result.CallChange{Fate: result.CallUnjudged, Causes: []string{id}, Call: result.Call{Protocol: "tcp", Host: id}})
 	}
 	return d
