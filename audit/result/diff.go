@@ -61,6 +61,8 @@ type Diff struct {
 	Result      GateResult   `json:"result,omitempty"` // passed, failed or incomplete, for exit code 0, 1 or 3
 	// The reasons for the result, in order: proven failures, deciding reasons, other unknowns, and a mere difference.
 	Reasons []DiffReason `json:"reasons,omitempty"`
+	// MemoryGrowth has every workload whose proxy needs more memory, except for assumed gateways.
+	MemoryGrowth []ProxyGrowth `json:"-"`
 	// AcceptCommand is the shell command that accepts the results. It is empty if they cannot be accepted.
 	AcceptCommand string `json:"-"`
 	// The command that refreshes the data of the traffic setting, if that data has expired or is missing.

@@ -54,8 +54,6 @@ type MemoryChange struct {
 	MostPercent ProxyGrowth `json:"mostPercent,omitzero"`
 	// The proxy whose memory grows by the most bytes; omitted if none grows.
 	MostBytes ProxyGrowth `json:"mostBytes,omitzero"`
-	// Grown has every workload whose proxy needs more memory, except for assumed gateways.
-	Grown []ProxyGrowth `json:"-"`
 	// BaseIsAssumed is true if the base has only assumed proxies, so that a percentage of its total means nothing.
 	BaseIsAssumed bool `json:"-"`
 	// True if one side is a saved report without memory estimates.

@@ -21,7 +21,7 @@ func withoutAssumed(d *result.Diff) *result.Diff {
 	out.Groups = slices.DeleteFunc(slices.Clone(d.Groups), func(g result.DiffGroup) bool { return g.AssumedFor != "" })
 	out.Findings.New = slices.DeleteFunc(slices.Clone(d.Findings.New), func(f result.Finding) bool { return f.Assumed })
 	isAssumed := func(g result.ProxyGrowth) bool { return g.AssumedFor != "" }
-	out.Summary.Memory.Grown = slices.DeleteFunc(slices.Clone(d.Summary.Memory.Grown), isAssumed)
+	out.MemoryGrowth = slices.DeleteFunc(slices.Clone(d.MemoryGrowth), isAssumed)
 	if len(out.Groups) == 0 {
 		out.Order = result.Order{}
 	}

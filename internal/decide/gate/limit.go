@@ -48,7 +48,7 @@ func (l *limit) overruns(d *result.Diff) []result.Overrun {
 	case totalConfig:
 		sizes = l.total(d)
 	case proxyMemory:
-		for _, g := range d.Summary.Memory.Grown {
+		for _, g := range d.MemoryGrowth {
 			sizes = append(sizes, result.Overrun{Measure: result.MeasureMemory, Workload: g.Workload, AssumedFor: g.AssumedFor, Bytes: g.Bytes})
 		}
 	default:

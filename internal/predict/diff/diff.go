@@ -301,7 +301,7 @@ func (c *comparer) finish() {
 			AssumedFor: p.assumedFor, BaseAssumed: p.baseAssumed, HeadAssumed: p.headAssumed,
 		})
 	}
-	out.Summary.Memory = compareMemory(c.base.Audit, c.head.Audit)
+	out.Summary.Memory, out.MemoryGrowth = compareMemory(c.base.Audit, c.head.Audit)
 	out.Summary.Istiod = result.Growth{Base: c.base.Mesh.Totals.Bytes, Head: c.head.Mesh.Totals.Bytes}
 	out.Summary.AssumedGateways = result.Growth{Base: c.base.assumedGatewayBytes(), Head: c.head.assumedGatewayBytes()}
 	slices.SortFunc(c.entries, func(x, y *entry) int { return xdslist.CompareChanges(&x.change, &y.change) })

@@ -9,9 +9,9 @@ import (
 )
 
 // compareMemory compares the largest proxy of each workload. Replicas can differ by their nodes, and move between them.
-func compareMemory(base, head *result.Audit) (out result.MemoryChange) {
+func compareMemory(base, head *result.Audit) (out result.MemoryChange, all []result.ProxyGrowth) {
 	if lacksMemory(base) || lacksMemory(head) {
-		return result.MemoryChange{Unknown: true}
+		return result.MemoryChange{Unknown: true}, nil
 	}
 	out.Total = result.Growth{Base: base.Mesh.Totals.MemoryBytes, Head: head.Mesh.Totals.MemoryBytes}
 	out.Ambient = compareKinds(base, head)
@@ -34,7 +34,7 @@ func compareMemory(base, head *result.Audit) (out result.MemoryChange) {
 		}
 		before[k] = max(before[k], base.Proxies[i].Memory.StartBytes)
 	}
-	positions := map[string]int{} // in out.Grown, by workload
+	positions := map[string]int{} // in all, by workload
 	for i := range head.Proxies {
 		p := &head.Proxies[i]
 		growth := result.Growth{Base: before[key(head, p)], Head: p.Memory.StartBytes}
@@ -49,10 +49,10 @@ func compareMemory(base, head *result.Audit) (out result.MemoryChange) {
 		grown := result.ProxyGrowth{Workload: result.InCluster(p.Namespace+"/"+cmp.Or(workload, p.Name), p.Cluster), Bytes: growth}
 		grown.AssumedFor = p.AssumedFor
 		if at, isListed := positions[grown.Workload]; !isListed {
-			positions[grown.Workload] = len(out.Grown)
-			out.Grown = append(out.Grown, grown)
-		} else if growth.Delta() > out.Grown[at].Bytes.Delta() {
-			out.Grown[at] = grown
+			positions[grown.Workload] = len(all)
+			all = append(all, grown)
+		} else if growth.Delta() > all[at].Bytes.Delta() {
+			all[at] = grown
 		}
 		if growth.Percent() > out.MostPercent.Bytes.Percent() {
 			out.MostPercent = grown
@@ -61,7 +61,7 @@ func compareMemory(base, head *result.Audit) (out result.MemoryChange) {
 			out.MostBytes = grown
 		}
 	}
-	return out
+	return out, all
 }
 
 // compareKinds returns nil if neither mesh uses ambient mode.
