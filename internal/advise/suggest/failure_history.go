@@ -35,8 +35,16 @@ func (h failureHistory) continuesFrom(day int) bool {
 	}
 	// Traffic has stopped only after more than a day without it, so single clear days do not end a daily failure.
 	const stopped = string(clearDay) + string(clearDay)
-	failedDaily := day >= 2 && h[day-2] == failedDay && h[day-1] == failedDay
-	return failedDaily && !strings.Contains(string(h[day:]), stopped) || h.isWeeklyFrom(day) || h.isIrregularFrom(day)
+	continuesDaily := h.isDailyBefore(day) && !strings.Contains(string(h[day:]), stopped)
+	return continuesDaily || h.isWeeklyFrom(day) || h.isIrregularFrom(day)
+}
+
+// isDailyBefore reports whether a run of several failed days was in progress when a day began.
+func (h failureHistory) isDailyBefore(day int) bool {
+	earlier := string(h[:day])
+	earlier = earlier[strings.LastIndexByte(earlier, clearDay)+1:]
+	later, _, _ := strings.Cut(string(h[day:]), string(clearDay))
+	return strings.ContainsRune(earlier, failedDay) && strings.Count(earlier+later, string(failedDay)) > 1
 }
 
 // isIrregularFrom reports whether a failure came and went in the two weeks before a day, and whether its later pauses and its last run
