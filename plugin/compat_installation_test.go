@@ -137,9 +137,23 @@ func TestCompatVersionsThatAReleaseResolved(t *testing.T) {
 			m.expect(passes, "No difference", "diff", name+".yaml", stored, sizeCheck)
 		}
 	}
-	current := filepath.Join(t.TempDir(), "current.snap")
-	m.expect(passes, "", "snapshot", "-f", old+"aks.yaml", "-o", current)
-	m.expect(breaks, saveAgain, "diff", old+"aks.snap", current, "--fail-on", "any")
+	saved := func(manifests string) string {
+		file := filepath.Join(t.TempDir(), "current.snap")
+		m.expect(passes, "", "snapshot", "-f", manifests, "-o", file)
+		return file
+	}
+	for name, proxies := range map[string]string{old + "aks": "1 proxy", old + "range": "2 proxies"} {
+		noEdit := "No difference for " + proxies + ". Not shown"
+		current := saved(name + ".yaml")
+		m.expect(passes, noEdit, "diff", name+".snap", current)
+		m.expect(passes, noEdit, "diff", current, name+".snap")
+		m.expect(passes, "No difference", "diff", name+".json", current, sizeCheck)
+		m.expect(passes, "No difference", "diff", current, name+".json", sizeCheck)
+	}
+	for value, want := range map[string]string{"1.28.8": "1.28.7 -> 1.28.8", "1.29.x": "-> 1.29.9"} {
+		edited := saved(m.file(strings.ReplaceAll(readText(t, old+"range.yaml"), "1.28.x", value)))
+		m.expect(breaks, want, "diff", old+"range.snap", edited, "--all")
+	}
 	upgraded := m.file(strings.Replace(readText(t, old+"range.yaml"), "1.28.x", "1.29.x", 1))
 	m.expect(passes, "1.28.8 -> 1.29.9", "diff", old+"range.snap", upgraded, "--fail-on", "never", "--all")
 
@@ -151,4 +165,7 @@ func TestCompatVersionsThatAReleaseResolved(t *testing.T) {
 		m.expect(passes, "", "diff", base, exportedTo("[., front]"), "--fail-on", "lost")
 		m.expect(breaks, "cart.shop", "diff", base, exportedTo("[.]"), "--fail-on", "lost")
 	}
+	m.expect(passes, "", "diff", old+"aks.snap", saved(exportedTo("[., front]")), "--fail-on", "lost")
+	m.expect(breaks, "cart.shop", "diff", old+"aks.snap", saved(exportedTo("[.]")), "--fail-on", "lost")
+	m.expect(passes, "", "diff", saved(exportedTo("[., front]")), old+"aks.snap", "--fail-on", "lost")
 }

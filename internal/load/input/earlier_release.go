@@ -16,8 +16,8 @@ import (
 // so that it still equals its manifests.
 func (c *comparison) alignWithEarlierRelease(base, head *Mesh) {
 	correctRolloutKinds(base, head)
+	c.alignStoredPatches(base, head)
 	alignIstiodVariables(base, head)
-	noteOtherResolutions(base, head)
 	updatePatches(base, head)
 	if c.On == "" || c.Base == "" { // otherwise, both sides have the manifests
 		c.hideUnrecorded(base, head)

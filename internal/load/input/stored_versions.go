@@ -2,11 +2,10 @@ package input
 
 import (
 	"context"
-	"slices"
 
 	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/install"
-	"github.com/mesh-audit/mesh-audit/internal/results/effect"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 )
 
 // outdatedVersions returns the version ranges that a snapshot file or saved report resolved differently from this release.
@@ -33,18 +32,40 @@ func (c *comparison) resolveBaseLikeHead(ctx context.Context) (err error) {
 	return err
 }
 
-// noteOtherResolutions marks a stored file that resolved a version range differently from the stored file that it is compared with.
-// Neither file has the manifests, so the resources that they derived from the range still differ.
-func noteOtherResolutions(base, head *Mesh) {
-	if base.savedIn == "" || head.savedIn == "" || base.Snapshot == nil || head.Snapshot == nil {
+// alignStoredPatches gives a snapshot file the patch releases of the stored file that it is compared with.
+func (c *comparison) alignStoredPatches(base, head *Mesh) {
+	file, other := base, head
+	if file.Snapshot == nil {
+		file, other = head, base
+	}
+	if file.Snapshot == nil || !c.baseRead.isStored() || !c.headRead.isStored() {
 		return
 	}
-	for _, pair := range [][2]*Mesh{{base, head}, {head, base}} {
-		stored, other := pair[0], pair[1]
-		if install.Outdated(stored.Snapshot.Gaps) != nil && install.Outdated(other.Snapshot.Gaps) == nil {
-			stored.Snapshot.Gaps = append(slices.Clip(stored.Snapshot.Gaps), effect.SaveAgain(stored.savedIn))
-		}
+	for name, cluster := range file.Snapshot.Clusters() {
+		install.AdoptPatches(cluster, other.storedCluster(name))
 	}
+}
+
+func (r *reading) isStored() bool {
+	return r != nil && (r.report != nil || r.files != nil && r.files.Saved != nil)
+}
+
+func (m *Mesh) storedCluster(name string) (stored install.Stored) {
+	if m.Snapshot == nil {
+		stored.Gaps = m.Report.Gaps
+		for i := range m.Report.Objects {
+			if o := &m.Report.Objects[i]; o.Kind == "Pod" && o.Cluster == name {
+				stored.Pods = append(stored.Pods, inventory.KeyOf(o.Ref))
+			}
+		}
+		return stored
+	}
+	cluster := m.Snapshot.In(name)
+	stored.Gaps, stored.Workloads = cluster.Gaps, cluster.Workloads
+	for i := range cluster.Pods {
+		stored.Pods = append(stored.Pods, cluster.Pods[i].Key())
+	}
+	return stored
 }
 
 // updatePatches analyzes both meshes with the newest patch releases. A saved report cannot be predicted again, so its versions stay.

@@ -25,6 +25,8 @@ func (c *chart) manifest(apiVersion, kind, name string, labels, body tree) tree 
 	return merge(tree{"apiVersion": apiVersion, "kind": kind, "metadata": metadata}, body)
 }
 
+const versionLabel = "app.kubernetes.io/version"
+
 // commonLabels are on every resource. Istio derives the canonical service name and revision from them.
 func (c *chart) commonLabels(name string) tree {
 	labels := tree{
@@ -32,7 +34,7 @@ func (c *chart) commonLabels(name string) tree {
 		"app.kubernetes.io/part-of": "istio", "app.kubernetes.io/managed-by": "Helm",
 	}
 	if c.version != "" {
-		labels["app.kubernetes.io/version"] = strings.ReplaceAll(c.version, "+", "_")
+		labels[versionLabel] = strings.ReplaceAll(c.version, "+", "_")
 	}
 	return labels
 }

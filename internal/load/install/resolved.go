@@ -42,6 +42,15 @@ func resolutionIn(g *result.Gap) (declared, version string) {
 	return "", ""
 }
 
+// withVersion replaces the resolution in a gap's text.
+func withVersion(text, declared, from, to string) string {
+	return strings.NewReplacer(rangeNote(declared, from), rangeNote(declared, to), aksOrigin(from), aksOrigin(to)).Replace(text)
+}
+
+func isOtherPatch(version, other string) bool {
+	return other != "" && other != version && minorOf(other) == minorOf(version)
+}
+
 // Outdated returns the resolutions in the gaps of a stored file that differ from those of this release. It can be nil.
 func Outdated(gaps []result.Gap) (outdated Resolved) {
 	for i := range gaps {
@@ -72,13 +81,12 @@ func UpdatePatches(s *snapshot.Snapshot) {
 		gap := s.Gaps[i]
 		declared, stored := resolutionIn(&gap)
 		current, _ := resolveVersion(declared)
-		if current == "" || current == stored || minorOf(current) != minorOf(stored) {
+		if !isOtherPatch(stored, current) {
 			continue
 		}
 		s.Gaps = slices.Clone(s.Gaps) // the lists can be shared
 		s.Istiods = slices.Clone(s.Istiods)
-		s.Gaps[i].Text = strings.NewReplacer(rangeNote(declared, stored), rangeNote(declared, current),
-			aksOrigin(stored), aksOrigin(current)).Replace(gap.Text)
+		s.Gaps[i].Text = withVersion(gap.Text, declared, stored, current)
 		for j := range s.Istiods {
 			istiod := &s.Istiods[j]
 			tag := imageref.Tag(istiod.Image)
