@@ -16,6 +16,9 @@ const (
 
 const daysPerWeek = 7
 
+// minimumPauses in two weeks show that a failure comes and goes. One that occurs twice a week has fewer.
+const minimumPauses = 4
+
 // untilLastFailure removes the days after the latest run.
 func (h failureHistory) untilLastFailure() failureHistory {
 	return h[:strings.LastIndexByte(string(h), failedDay)+1]
@@ -35,7 +38,7 @@ func (h failureHistory) continuesFrom(day int) bool {
 	}
 	// Traffic has stopped only after more than a day without it, so single clear days do not end a daily failure.
 	const stopped = string(clearDay) + string(clearDay)
-	continuesDaily := h.isDailyBefore(day) && !strings.Contains(string(h[day:]), stopped)
+	continuesDaily := h.isDailyBefore(day) && !h.hasRhythmBefore(day) && !strings.Contains(string(h[day:]), stopped)
 	return continuesDaily || h.isWeeklyFrom(day) || h.isIrregularFrom(day)
 }
 
@@ -47,12 +50,27 @@ func (h failureHistory) isDailyBefore(day int) bool {
 	return strings.ContainsRune(earlier, failedDay) && strings.Count(earlier+later, string(failedDay)) > 1
 }
 
+// hasRhythmBefore reports whether the pauses of the two weeks before a day form a pattern, which a later outage would break.
+func (h failureHistory) hasRhythmBefore(day int) bool {
+	early := h.twoWeeksBefore(day)
+	repeatsWeekly := len(early) == 2*daysPerWeek && early[:daysPerWeek] == early[daysPerWeek:]
+	return len(early.pauses()) >= minimumPauses || repeatsWeekly && strings.ContainsRune(string(early), clearDay)
+}
+
+func (h failureHistory) twoWeeksBefore(day int) failureHistory {
+	return h[max(day-2*daysPerWeek, 0):day]
+}
+
+// pauses returns the number of clear days between each two runs.
+func (h failureHistory) pauses() []int {
+	return failureHistory(strings.Trim(string(h), string(clearDay)+string(unknownDay))).lengthsOf(clearDay)
+}
+
 // isIrregularFrom reports whether a failure came and went in the two weeks before a day, and whether its later pauses and its last run
 // are at most twice as long as those of that time.
 func (h failureHistory) isIrregularFrom(day int) bool {
-	const minimumPauses = 4 // more than a failure has that occurs twice a week
-	early := h[max(day-2*daysPerWeek, 0):day]
-	pauses := failureHistory(strings.Trim(string(early), string(clearDay)+string(unknownDay))).lengthsOf(clearDay)
+	early := h.twoWeeksBefore(day)
+	pauses := early.pauses()
 	if len(pauses) < minimumPauses {
 		return false
 	}

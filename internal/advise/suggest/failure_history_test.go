@@ -36,6 +36,9 @@ func TestOldFailures(t *testing.T) {
 		"irregular":                     {"xx.x..x xx.x.xx |..x...x x", true},
 		"irregular, then an outage":     {".x.x.x. x.x.x.x |.x.xxx", false},
 		"irregular, after a long pause": {"xx.x..x xx.x.xx |.....x", false},
+		"alternating, then every day":   {".x.x.x. x.x.x.x |x.xxxxx", false},
+		"six days a week":               {"xxxxx.x xxxxx.x |xxxxx.x xxxx", true},
+		"six days a week, then seven":   {"xxxxx.x xxxxx.x |xxxxx.x xxxxxxx", false},
 		"weekdays":                      {"xxx..xx |xxx..xx xx", true},
 		"weekdays, and a later outage":  {"xxx..xx |xxx..xx xxxx", false},
 	} {
