@@ -169,3 +169,22 @@ func TestCompatVersionsThatAReleaseResolved(t *testing.T) {
 	m.expect(breaks, "cart.shop", "diff", old+"aks.snap", saved(exportedTo("[.]")), "--fail-on", "lost")
 	m.expect(passes, "", "diff", saved(exportedTo("[., front]")), old+"aks.snap", "--fail-on", "lost")
 }
+
+func TestCompatOtherPatchReleaseHidesNoEditOfIstiod(t *testing.T) {
+	m := outageMesh{T: t}
+	const old = compatDir + "be0c01d6/range"
+	for variable, status := range map[string]int{"PILOT_FILTER_GATEWAY_CLUSTER_CONFIG": passes, "PILOT_VENDOR_FEATURE": noVerdict} {
+		values := "chart: istiod\n    helm: {valuesObject: {env: {" + variable + ": 'true'}}}"
+		manifests := m.file(strings.Replace(readText(t, old+".yaml"), "chart: istiod", values, 1))
+		edited := filepath.Join(t.TempDir(), "edited.snap")
+		m.expect(passes, "", "snapshot", "-f", manifests, "-o", edited)
+		m.expect(status, variable, "diff", old+".snap", edited, "--fail-on", "lost")
+		for _, stored := range []string{old + ".snap", old + ".json"} {
+			m.expect(breaks, variable, "diff", stored, edited, "--fail-on", "any")
+			m.expect(breaks, variable, "diff", edited, stored, "--fail-on", "any")
+		}
+		if status == noVerdict { // no file stores the value
+			m.expect(breaks, "range.json, "+saveAgain, "diff", edited, old+".json")
+		}
+	}
+}

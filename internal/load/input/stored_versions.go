@@ -2,10 +2,13 @@ package input
 
 import (
 	"context"
+	"slices"
 
 	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/install"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // outdatedVersions returns the version ranges that a snapshot file or saved report resolved differently from this release.
@@ -41,8 +44,15 @@ func (c *comparison) alignStoredPatches(base, head *Mesh) {
 	if file.Snapshot == nil || !c.baseRead.isStored() || !c.headRead.isStored() {
 		return
 	}
+	older := c.headRead
+	if c.baseRead.outdatedVersions() != nil {
+		older = c.baseRead
+	}
 	for name, cluster := range file.Snapshot.Clusters() {
-		install.AdoptPatches(cluster, other.storedCluster(name))
+		mayHideEdit := install.AdoptPatches(cluster, other.storedCluster(name))
+		if mayHideEdit {
+			cluster.Gaps = append(slices.Clip(cluster.Gaps), effect.SaveAgain(older.label))
+		}
 	}
 }
 
@@ -53,15 +63,21 @@ func (r *reading) isStored() bool {
 func (m *Mesh) storedCluster(name string) (stored install.Stored) {
 	if m.Snapshot == nil {
 		stored.Gaps = m.Report.Gaps
+		stored.Digests = map[snapshot.Key]string{}
 		for i := range m.Report.Objects {
-			if o := &m.Report.Objects[i]; o.Kind == "Pod" && o.Cluster == name {
+			o := &m.Report.Objects[i]
+			switch {
+			case o.Cluster != name:
+			case o.Kind == "Pod":
 				stored.Pods = append(stored.Pods, inventory.KeyOf(o.Ref))
+			default:
+				stored.Digests[inventory.KeyOf(o.Ref)] = o.Digest
 			}
 		}
 		return stored
 	}
 	cluster := m.Snapshot.In(name)
-	stored.Gaps, stored.Workloads = cluster.Gaps, cluster.Workloads
+	stored.Gaps, stored.Snapshot = cluster.Gaps, cluster
 	for i := range cluster.Pods {
 		stored.Pods = append(stored.Pods, cluster.Pods[i].Key())
 	}

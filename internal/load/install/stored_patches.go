@@ -20,13 +20,15 @@ import (
 type Stored struct {
 	Gaps []result.Gap
 	Pods []snapshot.Key
-	// Workloads is nil for a report.
-	Workloads []snapshot.Workload
+	// Snapshot is nil for a report, which has only digests of its resources.
+	Snapshot *snapshot.Snapshot
+	Digests  map[snapshot.Key]string
 }
 
 // AdoptPatches resolves the version ranges in a cluster of a snapshot file to the patch releases of another stored file.
 // Neither file has the manifests, so it edits the resources that were derived from them.
-func AdoptPatches(s *snapshot.Snapshot, other Stored) {
+// It reports whether the other patch release might hide an edit of a value that neither file stores.
+func AdoptPatches(s *snapshot.Snapshot, other Stored) (mayHideEdit bool) {
 	resolved := Resolved{}
 	for i := range other.Gaps {
 		declared, version := resolutionIn(&other.Gaps[i])
@@ -41,7 +43,11 @@ func AdoptPatches(s *snapshot.Snapshot, other Stored) {
 		u := patchUpdate{source: gap.Object.Source, from: version, to: resolved[declared], other: other}
 		gap.Text = withVersion(gap.Text, declared, u.from, u.to)
 		u.apply(s)
+		mayHideEdit = mayHideEdit || slices.ContainsFunc(s.Istiods, func(istiod snapshot.Istiod) bool {
+			return istiod.Source == u.source && istiod.OmitsUnmodeledValue()
+		})
 	}
+	return mayHideEdit
 }
 
 // patchUpdate replaces the Istio version in the resources that were derived from one manifest.
@@ -75,7 +81,9 @@ func (u patchUpdate) apply(s *snapshot.Snapshot) {
 	for i := range s.Workloads {
 		if w := &s.Workloads[i]; w.Source == u.source && w.Template != nil {
 			u.updateTemplate(w)
-			u.takeDigests(s, w)
+			if u.hasSameTemplate(w) && u.hasSameIstiod(snapshot.Find(s.Istiods, w.Key())) {
+				u.takeDigests(s, w)
+			}
 		}
 	}
 }
@@ -100,15 +108,39 @@ func (u patchUpdate) updateTemplate(w *snapshot.Workload) {
 	}
 }
 
-// takeDigests copies the other file's digests of a template, which cannot be computed again. An edited template keeps its own.
+// hasSameTemplate is true for a report, because the comparison shows an edited template by its content.
+func (u patchUpdate) hasSameTemplate(w *snapshot.Workload) bool {
+	if u.other.Snapshot == nil {
+		return true
+	}
+	other := snapshot.Find(u.other.Snapshot.Workloads, w.Key())
+	if other == nil {
+		return false
+	}
+	template, _ := json.Marshal(w.Template) // plain values cannot fail
+	otherTemplate, _ := json.Marshal(other.Template)
+	return bytes.Equal(template, otherTemplate) && maps.Equal(w.Untraced, other.Untraced)
+}
+
+// hasSameIstiod compares istiod's container, which a workload's template omits. It is true for nil.
+func (u patchUpdate) hasSameIstiod(istiod *snapshot.Istiod) bool {
+	if istiod == nil {
+		return true
+	}
+	if istiod.OmitsUnmodeledValue() { // only the digest of the template shows an edit of that value
+		return false
+	}
+	if u.other.Snapshot == nil {
+		return istiod.Digest() == u.other.Digests[istiod.Key()]
+	}
+	other := snapshot.Find(u.other.Snapshot.Istiods, istiod.Key())
+	return other != nil && istiod.Digest() == other.Digest() && slices.Equal(istiod.Env, other.Env)
+}
+
+// takeDigests copies the other file's digests of a template, which cannot be computed again.
 func (u patchUpdate) takeDigests(s *snapshot.Snapshot, w *snapshot.Workload) {
-	if other := snapshot.Find(u.other.Workloads, w.Key()); other != nil {
-		template, _ := json.Marshal(w.Template) // plain values cannot fail
-		otherTemplate, _ := json.Marshal(other.Template)
-		if !bytes.Equal(template, otherTemplate) || !maps.Equal(w.Untraced, other.Untraced) {
-			return
-		}
-		w.Written = other.Written
+	if u.other.Snapshot != nil {
+		w.Written = snapshot.Find(u.other.Snapshot.Workloads, w.Key()).Written
 	}
 	for _, pod := range u.other.Pods {
 		suffix, hasPrefix := strings.CutPrefix(pod.Name, w.Name+"-")

@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -62,10 +63,19 @@ func keepsIstiodValue(name string) bool {
 	return IstiodVariables[name] || istiodenv.Lookup(name).Default != ""
 }
 
+// OmitsUnmodeledValue reports whether Env lacks a value that can change a proxy's configuration.
+func (i *Istiod) OmitsUnmodeledValue() bool {
+	return slices.ContainsFunc(i.Env, func(e EnvVar) bool { return isUnmodeledWithoutValue(e.Name) })
+}
+
+func isUnmodeledWithoutValue(name string) bool {
+	return istiodenv.Lookup(name).Effect == istiodenv.Unmodeled && !keepsIstiodValue(name)
+}
+
 // omittedValues lets diff recognize an edit of a value that might be secret. Only an unmodeled variable needs that.
 func omittedValues(env []corev1.EnvVar) (digests map[string]string) {
 	for _, e := range env {
-		if istiodenv.Lookup(e.Name).Effect != istiodenv.Unmodeled || keepsIstiodValue(e.Name) {
+		if !isUnmodeledWithoutValue(e.Name) {
 			continue
 		}
 		if digests == nil {

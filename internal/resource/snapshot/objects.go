@@ -80,6 +80,13 @@ func (d *digester) cluster(s, base *Snapshot) {
 	}
 }
 
+// Digest returns the digest that Objects lists for an istiod.
+func (i *Istiod) Digest() string {
+	var d digester
+	d.row(&i.Meta, i)
+	return d.last().Digest
+}
+
 func compareObjects(a, b result.Object) int { return xdslist.CompareObjects(&a, &b) }
 
 // take adds a table's objects of those that are known.
