@@ -180,11 +180,23 @@ func TestCompatOtherPatchReleaseHidesNoEditOfIstiod(t *testing.T) {
 		m.expect(passes, "", "snapshot", "-f", manifests, "-o", edited)
 		m.expect(status, variable, "diff", old+".snap", edited, "--fail-on", "lost")
 		for _, stored := range []string{old + ".snap", old + ".json"} {
-			m.expect(breaks, variable, "diff", stored, edited, "--fail-on", "any")
-			m.expect(breaks, variable, "diff", edited, stored, "--fail-on", "any")
+			m.expect(breaks, variable, "diff", stored, edited, "--fail-on", "any", "--all")
+			m.expect(breaks, variable, "diff", edited, stored, "--fail-on", "any", "--all")
 		}
 		if status == noVerdict { // no file stores the value
 			m.expect(breaks, "range.json, "+saveAgain, "diff", edited, old+".json")
 		}
 	}
+}
+
+// A report lacks a gateway's containers, so the digest of its pod template is the only sign of an edit.
+func TestCompatOtherPatchReleaseHidesNoEditOfAGateway(t *testing.T) {
+	m := outageMesh{T: t}
+	const old = compatDir + "be0c01d6/range"
+	const values = "chart: gateway\n    helm: {valuesObject: {resources: {requests: {memory: 16Mi}, limits: {memory: 16Mi}}}}"
+	manifests := m.file(strings.Replace(readText(t, old+".yaml"), "chart: gateway", values, 1))
+	edited := filepath.Join(t.TempDir(), "edited.snap")
+	m.expect(passes, "", "snapshot", "-f", manifests, "-o", edited)
+	m.expect(noVerdict, "might run out of memory", "diff", old+".snap", edited, "--fail-on", "lost")
+	m.expect(noVerdict, saveAgain, "diff", old+".json", edited, "--fail-on", "lost")
 }

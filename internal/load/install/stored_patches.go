@@ -27,7 +27,7 @@ type Stored struct {
 
 // AdoptPatches resolves the version ranges in a cluster of a snapshot file to the patch releases of another stored file.
 // Neither file has the manifests, so it edits the resources that were derived from them.
-// It reports whether the other patch release might hide an edit of a value that neither file stores.
+// It reports whether the other patch release might hide an edit that only the digest of a pod template shows.
 func AdoptPatches(s *snapshot.Snapshot, other Stored) (mayHideEdit bool) {
 	resolved := Resolved{}
 	for i := range other.Gaps {
@@ -43,9 +43,8 @@ func AdoptPatches(s *snapshot.Snapshot, other Stored) (mayHideEdit bool) {
 		u := patchUpdate{source: gap.Object.Source, from: version, to: resolved[declared], other: other}
 		gap.Text = withVersion(gap.Text, declared, u.from, u.to)
 		u.apply(s)
-		mayHideEdit = mayHideEdit || slices.ContainsFunc(s.Istiods, func(istiod snapshot.Istiod) bool {
-			return istiod.Source == u.source && istiod.OmitsUnmodeledValue()
-		})
+		isComparable := u.alignTemplates(s)
+		mayHideEdit = mayHideEdit || !isComparable
 	}
 	return mayHideEdit
 }
@@ -78,14 +77,28 @@ func (u patchUpdate) apply(s *snapshot.Snapshot) {
 			pod.Proxy = u.proxy(pod.Proxy)
 		}
 	}
+}
+
+// alignTemplates reports whether both files store enough of the pod templates to compare them without their digests.
+func (u patchUpdate) alignTemplates(s *snapshot.Snapshot) (isComparable bool) {
+	isComparable = true
 	for i := range s.Workloads {
-		if w := &s.Workloads[i]; w.Source == u.source && w.Template != nil {
-			u.updateTemplate(w)
-			if u.hasSameTemplate(w) && u.hasSameIstiod(snapshot.Find(s.Istiods, w.Key())) {
-				u.takeDigests(s, w)
-			}
+		w := &s.Workloads[i]
+		if w.Source != u.source || w.Template == nil {
+			continue
+		}
+		u.updateTemplate(w)
+		istiod := snapshot.Find(s.Istiods, w.Key())
+		omitsVariable := istiod != nil && istiod.OmitsUnmodeledValue()
+		omitsContainers := istiod == nil && u.other.Snapshot == nil
+		switch {
+		case omitsVariable, omitsContainers:
+			isComparable = false
+		case u.isUnedited(w, istiod):
+			u.takeDigests(s, w)
 		}
 	}
+	return isComparable
 }
 
 // hasInjectedImage reports whether a pod's proxy has the version of its istiod, rather than one from its template.
@@ -108,13 +121,14 @@ func (u patchUpdate) updateTemplate(w *snapshot.Workload) {
 	}
 }
 
-// hasSameTemplate is true for a report, because the comparison shows an edited template by its content.
-func (u patchUpdate) hasSameTemplate(w *snapshot.Workload) bool {
+// isUnedited compares a workload with that of the other file. istiod is nil for other workloads, and has the container that its
+// workload's template omits.
+func (u patchUpdate) isUnedited(w *snapshot.Workload, istiod *snapshot.Istiod) bool {
 	if u.other.Snapshot == nil {
-		return true
+		return istiod.Digest() == u.other.Digests[w.Key()]
 	}
 	other := snapshot.Find(u.other.Snapshot.Workloads, w.Key())
-	if other == nil {
+	if other == nil || istiod != nil && !isSameIstiod(istiod, snapshot.Find(u.other.Snapshot.Istiods, w.Key())) {
 		return false
 	}
 	template, _ := json.Marshal(w.Template) // plain values cannot fail
@@ -122,18 +136,8 @@ func (u patchUpdate) hasSameTemplate(w *snapshot.Workload) bool {
 	return bytes.Equal(template, otherTemplate) && maps.Equal(w.Untraced, other.Untraced)
 }
 
-// hasSameIstiod compares istiod's container, which a workload's template omits. It is true for nil.
-func (u patchUpdate) hasSameIstiod(istiod *snapshot.Istiod) bool {
-	if istiod == nil {
-		return true
-	}
-	if istiod.OmitsUnmodeledValue() { // only the digest of the template shows an edit of that value
-		return false
-	}
-	if u.other.Snapshot == nil {
-		return istiod.Digest() == u.other.Digests[istiod.Key()]
-	}
-	other := snapshot.Find(u.other.Snapshot.Istiods, istiod.Key())
+// isSameIstiod also compares the values of unmodeled flags, which the digest omits.
+func isSameIstiod(istiod, other *snapshot.Istiod) bool {
 	return other != nil && istiod.Digest() == other.Digest() && slices.Equal(istiod.Env, other.Env)
 }
 
