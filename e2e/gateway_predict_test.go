@@ -117,11 +117,15 @@ func (p *predictedGateways) predict(t *testing.T, to *url.URL, h http.Header, ar
 	key := strings.Join(args, " ")
 	if p.requests[key] = true; p.outcomes[key] == nil {
 		out, err := exec.Command(plugin(), args...).Output() // a failing request has exit code 1
-		var report struct{ Outcome predictedOutcome }
+		var report struct {
+			Call    struct{ Path string }
+			Outcome predictedOutcome
+		}
 		if invalid := json.Unmarshal(out, &report); invalid != nil {
 			return nil, nil, fmt.Errorf("%s: %w", key, errors.Join(err, invalid))
 		}
 		t.Logf("explain: %s", report.Outcome.Text)
+		report.Outcome.unmaskQuery(report.Call.Path, to.RawQuery)
 		p.outcomes[key] = &report.Outcome
 	}
 	o, sample := p.outcomes[key], p.random.Float64()
@@ -135,6 +139,17 @@ func (p *predictedGateways) predict(t *testing.T, to *url.URL, h http.Header, ar
 		return nil, nil, errors.New(o.Text)
 	}
 	return o, nil, nil
+}
+
+// unmaskQuery restores the request's query where a backend receives it unchanged. Reports mask random values, such as a UUID.
+func (o *predictedOutcome) unmaskQuery(reportedPath, query string) {
+	_, masked, _ := strings.Cut(reportedPath, "?")
+	for i := range o.AnsweredBy {
+		request := &o.AnsweredBy[i].Request
+		if path, isUnchanged := strings.CutSuffix(request.Path, "?"+masked); isUnchanged {
+			request.Path = path + "?" + query
+		}
+	}
 }
 
 // CaptureRoundTrip implements roundtripper.RoundTripper.
