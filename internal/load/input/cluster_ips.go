@@ -22,7 +22,7 @@ func (c *comparison) keepClusterIPs(stored *reading) {
 				keep(object.Namespace, object.Name, service.Spec.ClusterIP)
 			}
 		}
-	case stored.files != nil && stored.files.Saved != nil:
+	case stored.isSnapshotFile():
 		for _, service := range stored.files.Saved.Snapshot.Services {
 			if service.Spec != nil {
 				keep(service.Namespace, service.Name, service.Spec.ClusterIP)

@@ -9,7 +9,7 @@ import (
 // prunedSince lists the resources of a saved mesh that Flux or Argo CD has deleted, because the files no longer have them.
 // A cluster shows its own state, so nothing is removed from it.
 func prunedSince(on *reading, files *load.Result) []snapshot.Key {
-	if on.files == nil || on.files.Saved == nil || files.Rendering == nil {
+	if !on.isSnapshotFile() || files.Rendering == nil {
 		return nil
 	}
 	inFiles := map[snapshot.Key]bool{}

@@ -36,9 +36,11 @@ type reading struct {
 
 func (r *reading) manifests() bool { return r.files != nil && r.files.Saved == nil }
 
+func (r *reading) isSnapshotFile() bool { return r.files != nil && r.files.Saved != nil }
+
 // overrides are those that a snapshot was saved with.
 func (r *reading) overrides() snapshot.Overrides {
-	if r.files == nil || r.files.Saved == nil {
+	if !r.isSnapshotFile() {
 		return snapshot.Overrides{}
 	}
 	return r.files.Saved.Snapshot.Overrides

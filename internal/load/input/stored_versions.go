@@ -17,7 +17,7 @@ func (r *reading) outdatedVersions() install.Resolved {
 	switch {
 	case r.report != nil:
 		return install.Outdated(r.report.Gaps)
-	case r.files != nil && r.files.Saved != nil:
+	case r.isSnapshotFile():
 		return install.Outdated(r.files.Saved.Snapshot.Gaps)
 	default:
 		return nil
@@ -56,9 +56,7 @@ func (c *comparison) alignStoredPatches(base, head *Mesh) {
 	}
 }
 
-func (r *reading) isStored() bool {
-	return r != nil && (r.report != nil || r.files != nil && r.files.Saved != nil)
-}
+func (r *reading) isStored() bool { return r != nil && (r.report != nil || r.isSnapshotFile()) }
 
 func (m *Mesh) storedCluster(name string) (stored install.Stored) {
 	if m.Snapshot == nil {

@@ -104,7 +104,9 @@ func (u patchUpdate) alignTemplates(s *snapshot.Snapshot) (isComparable bool) {
 // hasInjectedImage reports whether a pod's proxy has the version of its istiod, rather than one from its template.
 func hasInjectedImage(s *snapshot.Snapshot, pod *snapshot.Pod) bool {
 	w := snapshot.Find(s.Workloads, inventory.WorkloadOf(pod))
-	if !pod.Assumed || pod.Proxy == nil || w == nil || w.Template == nil {
+	hasSynthesizedProxy := pod.Assumed && pod.Proxy != nil
+	hasTemplate := w != nil && w.Template != nil
+	if !hasSynthesizedProxy || !hasTemplate {
 		return false
 	}
 	return w.Template.Proxy == nil || w.Template.Proxy.Image != pod.Proxy.Image
