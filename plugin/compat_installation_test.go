@@ -143,10 +143,14 @@ func TestCompatVersionsThatAReleaseResolved(t *testing.T) {
 		return file
 	}
 	for name, proxies := range map[string]string{old + "aks": "1 proxy", old + "range": "2 proxies"} {
-		noEdit := "No difference for " + proxies + ". Not shown"
+		noEdit := "No difference for " + proxies + ".\n"
 		current := saved(name + ".yaml")
-		m.expect(passes, noEdit, "diff", name+".snap", current)
-		m.expect(passes, noEdit, "diff", current, name+".snap")
+		for _, sides := range [][2]string{{name + ".snap", current}, {current, name + ".snap"}} {
+			status, stdout, stderr := run(t, "diff", sides[0], sides[1])
+			if status != passes || !strings.HasSuffix(stdout, noEdit) {
+				t.Errorf("%s: exit code %d, want only %q:\n%s%s", sides, status, noEdit, stdout, stderr)
+			}
+		}
 		m.expect(passes, "No difference", "diff", name+".json", current, sizeCheck)
 		m.expect(passes, "No difference", "diff", current, name+".json", sizeCheck)
 	}

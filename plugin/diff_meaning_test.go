@@ -144,7 +144,7 @@ func TestDiffMeaning(t *testing.T) {
 			all:  true,
 			head: edit{drop: "Deployment books/ratings-v1"}, lost: true,
 			want: []string{
-				`requests to ratings\.books .*will fail.* Of 8 proxies, 1 is removed and \d+ changes?\. 1 workload has no proxies left`,
+				`requests to ratings\.books .*will fail.* Of 8 proxies, 1 is removed and \d+ changes?\.`,
 				`GET http://ratings\S+ .*routed to ratings\S+ → 503 UH because Deployment books/ratings-v1 \(\S+\) removed`,
 				`Removed proxies - 1 proxy of books/ratings-v1 \(\S+ kB\)\. Cause: Deployment books/ratings-v1 removed`,
 			},

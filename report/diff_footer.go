@@ -6,6 +6,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // omit names a part in the report's last paragraph.
@@ -28,8 +29,20 @@ func (w *diffWriter) limitations() {
 	}
 	shown, others := w.view.shownLimitations()
 	printGaps(w.Printer, shown, false)
+	if w.view.layout.generalGaps == hidden {
+		w.omit(omittedText(w.view.countedGaps(others), w.view.Warnings))
+		return
+	}
 	w.omit(omittedText(nil, w.view.Warnings))
 	w.omit(gapCounts(others))
+}
+
+// countedGaps selects, among the limitations that a report does not list, those that it counts.
+func (v *diffView) countedGaps(others []result.Gap) []result.Gap {
+	if v.layout.generalGaps != hidden {
+		return others
+	}
+	return slices.DeleteFunc(others, func(g result.Gap) bool { return !isUnanalyzedInput(g) && !effect.IsFailedDownload(g) })
 }
 
 // shownLimitations splits the limitations of a condensed text report.

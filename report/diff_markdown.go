@@ -41,25 +41,40 @@ func DiffMarkdown(out io.Writer, d *result.Diff) error {
 	for i, same := range groups {
 		reserved := m.left - m.left/(len(groups)-i) // for the remaining environments
 		m.left -= reserved
-		hasOtherFigures := slices.ContainsFunc(same[1:], func(e environment) bool { return Verdict(e.Diff) != Verdict(same[0].Diff) })
-		if len(groups) > 1 || hasOtherFigures {
-			m.add("\n### " + plain(headingOf(same)) + "\n")
-		}
-		m.results(same[0].Diff)
-		variants := groupBy(same, func(e environment) string {
-			own := &markdown{left: m.left}
-			own.rollout(e.Diff)
-			return own.text.String()
-		})
-		for _, alike := range variants {
-			if len(variants) > 1 {
-				m.add("\n#### Details for " + plain(namesOf(alike)) + "\n")
-			}
-			m.rollout(alike[0].Diff)
-		}
+		m.environments(same, len(groups) > 1)
 		m.left += reserved
 	}
 	return m.write(out, "diff")
+}
+
+// environments writes the section of the environments that have the same results. A heading appears only above other text.
+func (m *markdown) environments(same []environment, hasOtherSections bool) {
+	rollouts := map[*result.Diff]string{}
+	for _, e := range same {
+		own := &markdown{left: m.left}
+		own.rollout(e.Diff)
+		rollouts[e.Diff] = own.text.String()
+	}
+	variants := groupBy(same, func(e environment) string {
+		if e.Result == result.GatePassed && len(same) > 1 {
+			return e.explanation()
+		}
+		return rollouts[e.Diff]
+	})
+	hasOtherFigures := slices.ContainsFunc(same[1:], func(e environment) bool {
+		return Verdict(e.Diff) != Verdict(same[0].Diff) || len(variants) == 1 && rollouts[e.Diff] != rollouts[same[0].Diff]
+	})
+	if hasOtherSections || hasOtherFigures {
+		m.heading = "\n### " + plain(headingOf(same)) + "\n"
+	}
+	m.results(same[0].Diff)
+	for _, alike := range variants {
+		if len(variants) > 1 && rollouts[alike[0].Diff] != "" {
+			m.add("\n#### Details for " + plain(figuresOf(alike)) + "\n")
+		}
+		m.rollout(alike[0].Diff)
+	}
+	m.heading = ""
 }
 
 // commentCause returns the line below a comment's headline, or "". It names the edit that exceeds a size limit, unless the headline does.
@@ -114,7 +129,8 @@ func (m *markdown) rollout(d *result.Diff) {
 	m.oneSided(addedHeading, m.view.New)
 	m.order()
 	m.push()
-	m.gaps(m.view.concerns())
+	shown, others := m.view.concerns()
+	m.gaps(shown, m.view.countedGaps(others))
 }
 
 // write ends the comment of a command.
@@ -129,6 +145,7 @@ func (m *markdown) write(out io.Writer, command string) error {
 type markdown struct {
 	view    *diffView
 	text    strings.Builder
+	heading string // precedes the next piece
 	left    int
 	dropped int             // entries
 	written map[string]bool // advice and commands, which appear once for all environments
@@ -136,6 +153,10 @@ type markdown struct {
 
 // add appends a piece if it fits.
 func (m *markdown) add(piece string) {
+	if piece == "" {
+		return
+	}
+	piece = m.heading + piece
 	if m.view != nil {
 		piece = m.view.withoutInventedAddresses(piece)
 	}
@@ -143,6 +164,7 @@ func (m *markdown) add(piece string) {
 		m.dropped++
 		return
 	}
+	m.heading = ""
 	m.left -= len(piece)
 	m.text.WriteString(piece)
 }
@@ -155,7 +177,7 @@ func (m *markdown) unfold(summary string, entries []string) {
 		return
 	}
 	head := "\n<details><summary>" + plain(summary) + "</summary>\n\n"
-	if len(head)+len(detailsEnd) > m.left {
+	if len(m.heading)+len(head)+len(detailsEnd) > m.left {
 		m.dropped += len(entries)
 		return
 	}

@@ -70,16 +70,20 @@ func withoutUnchangedInputs(d *result.Diff) *result.Diff {
 	return &quiet
 }
 
+func isUnanalyzedInput(g result.Gap) bool {
+	isRead := len(g.Proxies) > 0 // its proxies are known
+	return g.Kind == result.Unmodelled && !g.Object.IsZero() && !isRead
+}
+
 // omittedText counts the unread inputs and the limitations that do not concern the change.
 func omittedText(gaps []result.Gap, warnings []result.Warning) string {
 	inputs, sources := map[any]bool{}, map[result.Source]bool{}
 	var general []result.Gap
 	for _, g := range gaps {
-		isRead := len(g.Proxies) > 0 // its proxies are known
 		switch {
 		case effect.IsFailedDownload(g): // shown as a warning
 			sources[g.Object.Source] = true
-		case g.Kind == result.Unmodelled && !g.Object.IsZero() && !isRead:
+		case isUnanalyzedInput(g):
 			inputs[g.Object] = true
 			sources[g.Object.Source] = g.Object.Source.File != ""
 		default:
