@@ -2,7 +2,6 @@ package coverage
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -55,28 +54,6 @@ func (c *Comparison) checkNewDelegate(ref result.Ref) {
 				Explain("Its root is not in the input.").
 				Next("Correct the port. To check the requests, add the root VirtualService "+effect.ToInput+"."))
 	}
-}
-
-var (
-	tuningField          = regexp.MustCompile(`^spec\.http\[[^]]*]\.(name|timeout|retries)\b`)
-	destinationPortField = regexp.MustCompile(`\.destination\.port\b`)
-)
-
-// keepsDelegatedRequests reports an edit of a delegate that loses no request with any root: it tunes routes, or corrects their ports.
-func (c *Comparison) keepsDelegatedRequests(in *result.Input) bool {
-	if in.Head.IsZero() {
-		return false
-	}
-	isRepair := missingPortOf(c.Base, in.Base) != nil && missingPortOf(c.Head, in.Head) == nil
-	ports := 0
-	for _, field := range in.Fields {
-		if destinationPortField.MatchString(field.Path) {
-			ports++
-		} else if strings.HasPrefix(field.Path, "spec") && !tuningField.MatchString(field.Path) {
-			return false
-		}
-	}
-	return ports == 0 || ports == 1 && isRepair
 }
 
 // missingPortOf returns a destination of a VirtualService whose Service is in the input, but lacks the port. Otherwise, it returns nil.
