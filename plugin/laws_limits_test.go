@@ -59,6 +59,12 @@ func TestOnlyWiderPoliciesPassWithoutPods(t *testing.T) {
 		{name: "dry run enforced", base: ingressFeature + dryRun(policy(one)), head: ingressFeature + policy(one), want: noVerdict},
 		{name: "more exclusions", base: policy(from("notNamespaces: [a]")), head: policy(from("notNamespaces: [a, b]")), want: noVerdict},
 		{name: "new field", base: policy(one), head: policy(from("namespaces: [shop], ipBlocks: [10.0.0.0/8]")), want: noVerdict},
+		{name: "new peer", base: policy(one), head: policy(from("namespaces: [shop]}}, {source: {principals: ['*/sa/job']"))},
+		{
+			name: "new peer of a DENY rule", base: policy(deny, one), want: noVerdict,
+			head: policy(deny, from("namespaces: [shop]}}, {source: {principals: ['*/sa/job']")),
+		},
+		{name: "replaced peer", base: policy(one), head: policy(from("namespaces: [office]")), want: noVerdict},
 		{
 			name: "new HTTP entry", base: policy(one), want: noVerdict,
 			head: policy("rules: [{from: [{source: {namespaces: [shop]}}, {source: {requestPrincipals: ['*']}}]}]"),

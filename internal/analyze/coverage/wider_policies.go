@@ -22,7 +22,9 @@ import (
 type authorizationPolicy = snapshot.Config[*security.AuthorizationPolicy]
 
 // unknownPodCodes mark the gaps for an edited policy whose pods, or their ports, are not in the input.
-var unknownPodCodes = []result.GapCode{"policy-pods-missing", "policy-ports", "proxy-missing", machinePolicyCode, poolPolicyCode}
+var unknownPodCodes = []result.GapCode{
+	"policy-pods-missing", "policy-ports", "proxy-missing", "ambient-workloads-missing", machinePolicyCode, poolPolicyCode,
+}
 
 // relaxWiderPolicies limits the gap for a policy edit that cannot deny a request to the checks of access.
 // The gap keeps its code and facts, on which acceptance files depend.
@@ -121,7 +123,7 @@ func includesRules(wide, narrow []*security.Rule) bool {
 }
 
 // includesMatch reports whether two parts of rules differ only in that the wide one lists more values, or excludes fewer.
-// A further field or entry does not qualify, because one HTTP field disables a whole ALLOW rule on a TCP port.
+// A further field or entry does not qualify, because one HTTP field disables a whole ALLOW rule on a TCP port. A further peer does.
 func includesMatch(wide, narrow protoreflect.Message) bool {
 	fields := narrow.Descriptor().Fields()
 	for i := range fields.Len() {
@@ -136,6 +138,12 @@ func includesMatch(wide, narrow protoreflect.Message) bool {
 func includesField(field protoreflect.FieldDescriptor, wide, narrow protoreflect.Value) bool {
 	includesMessage := func(a, b protoreflect.Value) bool { return includesMatch(a.Message(), b.Message()) }
 	switch {
+	case field.Name() == "from":
+		isAddedPeer := func(from protoreflect.Value) bool {
+			return namesPeers(from) && !slices.ContainsFunc(elementsOf(narrow), from.Equal)
+		}
+		return slices.EqualFunc(elementsOf(wide), elementsOf(narrow), includesMessage) ||
+			slices.EqualFunc(slices.DeleteFunc(elementsOf(wide), isAddedPeer), elementsOf(narrow), includesMessage)
 	case field.IsList() && field.Message() != nil:
 		return slices.EqualFunc(elementsOf(wide), elementsOf(narrow), includesMessage)
 	case field.IsList() && strings.HasPrefix(string(field.Name()), "not_"):
@@ -146,6 +154,15 @@ func includesField(field protoreflect.FieldDescriptor, wide, narrow protoreflect
 		return includesMessage(wide, narrow)
 	}
 	return wide.Equal(narrow)
+}
+
+// namesPeers reports whether an entry of a rule's sources has only fields that also work for TCP and in ztunnel.
+func namesPeers(entry protoreflect.Value) bool {
+	from, _ := entry.Message().Interface().(*security.Rule_From)
+	s := from.GetSource()
+	return proto.Equal(s, &security.Source{
+		Principals: s.GetPrincipals(), Namespaces: s.GetNamespaces(), ServiceAccounts: s.GetServiceAccounts(), IpBlocks: s.GetIpBlocks(),
+	})
 }
 
 func containsAll(list, values []protoreflect.Value) bool {
