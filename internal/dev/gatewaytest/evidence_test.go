@@ -80,6 +80,33 @@ func TestGatewayOfAnotherController(t *testing.T) {
 	})
 }
 
+func TestRepairBehindAPolicy(t *testing.T) {
+	web, policy := route("web"), allowing("principals: [cluster.local/ns/outer/sa/front]")
+	to := func(destination string) string { return strings.Replace(web, "host: web", destination, 1) + policy }
+	checkCases(t, []testCase{
+		{"misspelled host", to("host: wbe"), web + policy, passes, "now succeed"},
+		{"missing port of another Service", to("host: api, port: {number: 81}"), web + policy, passes, "now succeed"},
+		{"undefined subset", to("host: api, subset: v2"), web + policy, passes, "now succeed"},
+		{"working backend", to("host: api"), web + policy, incomplete, "only with some gateways"},
+		{"backend of another repository", to("host: web.other.svc.cluster.local"), web + policy, incomplete, "only with some gateways"},
+		{"break", web + policy, to("host: wbe"), fails, "web.example.com"},
+	})
+}
+
+func TestMisspelledGatewayIdentity(t *testing.T) {
+	named := func(id string) string { return route("web") + allowing("principals: [cluster.local/ns/"+id+"]") }
+	checkCases(t, []testCase{
+		{"corrected account", named("edge/sa/ingres"), named("edge/sa/ingress"), incomplete, "spelling"},
+		{"corrected namespace", named("egde/sa/front"), named("edge/sa/front"), incomplete, "spelling"},
+		{"corrected exportTo", exported("web", "istio-sytem"), exported("web", "istio-system"), incomplete, "spelling"},
+		{"removed hyphen", named("edge/sa/ingress-gateway"), named("edge/sa/ingressgateway"), incomplete, "Cause: AuthorizationPolicy"},
+		{"either spelling", named("outer/sa/frontdoor"), named("outer/sa/frontdor"), incomplete, "spelling"},
+		{"misspelled account", named("edge/sa/public-ingress"), named("edge/sa/public-ingres"), fails, "web.example.com"},
+		{"misspelled namespace", named("edge/sa/front"), named("egde/sa/front"), fails, "web.example.com"},
+		{"another account", named("edge/sa/front"), named("edge/sa/ingress"), fails, "web.example.com"},
+	})
+}
+
 func TestSourceConditions(t *testing.T) {
 	web := route("web")
 	byPrincipal := webPolicy("rules: [{when: [{key: source.principal, values: [cluster.local/ns/outer/sa/front]}]}]")

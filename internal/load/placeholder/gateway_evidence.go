@@ -137,6 +137,22 @@ func (e *evidence) exportRestrictions(route *gatewayRoute, to destination) []res
 	return all
 }
 
+// alwaysFails reports whether the input shows that a destination lacks its Service, port, pods or subset.
+func (e *evidence) alwaysFails(to destination) bool {
+	service := e.byName[to.target]
+	switch {
+	case to.target.Kind != "Service", e.unknownBackend(reference{service: to.target}) != nil:
+		return false
+	case service == nil:
+		return len(e.visibility[to.target]) == 0 && e.inventory.Object(to.target).Missing()
+	case isSynthesized(service.Labels), len(service.Spec.Selector) == 0:
+		return false
+	}
+	lacksPort := to.port != 0 && !slices.ContainsFunc(service.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == to.port })
+	lacksSubset := to.subset != "" && len(e.subsets[destination{target: to.target, subset: to.subset}]) == 0
+	return lacksPort || lacksSubset || !e.hasWorkload(service.Namespace, service.Spec.Selector)
+}
+
 // backendPort is a port of a Service's pods, with the policies that apply to them.
 type backendPort struct {
 	number         int32 // 0 if it is unknown

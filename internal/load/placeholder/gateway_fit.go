@@ -3,6 +3,7 @@ package placeholder
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -173,6 +174,11 @@ func (f *fit) applyChange(before map[passage]identities) {
 		admitted identities
 	}
 	var additions []addition
+	for key := range before {
+		if f.before().alwaysFails(key.to) { // its repair can lose no request
+			before[key] = nil
+		}
+	}
 	replaced, checked := f.replacedPassages(before), sets.New[destination]()
 	for _, route := range f.routesIn(f.after()) {
 		for _, to := range route.destinations {
@@ -242,7 +248,15 @@ func namesOf(route *gatewayRoute) []snapshot.Key {
 
 // applyEdit handles a passage that was open to some gateways.
 func (f *fit) applyEdit(was identities, restrictions []restriction) {
-	still := f.intersect(was, f.passing(restrictions))
+	now := f.passing(restrictions)
+	still := f.intersect(was, now)
+	if len(still) == 0 && f.mayCorrectTypo(was, now) {
+		f.require(now) // the gateway gets a reading for each spelling
+		respelled := slices.IndexFunc(restrictions, func(r restriction) bool { return !f.includes(r.admitted, was) })
+		f.report(f.editedSource(restrictions[max(0, respelled)]),
+			effect.Problem("the change edits the spelling of a gateway's namespace, service account or label.").
+				Explain("The gateway's pods are not in the input, so either spelling might be the right one."))
+	}
 	if len(still) == 0 || f.includes(still, was) {
 		return
 	}
@@ -250,6 +264,27 @@ func (f *fit) applyEdit(was identities, restrictions []restriction) {
 		f.narrow(r, was)
 	}
 	f.require(still) // if only other routes contradict the edit, the gateway gets a second reading, and the trace shows the doubt
+}
+
+// usualWords are the parts of the names that installations give to a gateway, its account and its namespace.
+var usualWords = sets.New("istio", "system", "ingress", "egress", "gateway",
+	"ingressgateway", "egressgateway", "service", "account", "edge")
+
+// mayCorrectTypo reports whether an edit replaces a name with a similar one, without misspelling a familiar word.
+func (f *fit) mayCorrectTypo(was, now identities) bool {
+	isFamiliar := func(name string) bool { return usualWords.Has(name) || f.ownNames.Has(name) }
+	misspells := func(old, name string) bool {
+		before, after := sets.New(strings.Split(old, "-")...), sets.New(strings.Split(name, "-")...)
+		losesWord := isFamiliar(old) || slices.ContainsFunc(before.Difference(after).UnsortedList(), isFamiliar)
+		return losesWord && !slices.ContainsFunc(after.Difference(before).UnsortedList(), isFamiliar)
+	}
+	before, after := slices.Concat(was...), slices.Concat(now...)
+	return slices.ContainsFunc(before, func(old condition) bool {
+		return !slices.Contains(after, old) && slices.ContainsFunc(after, func(c condition) bool {
+			isSimilar := c.attribute == old.attribute && snapshot.Nearly(c.pattern, old.pattern)
+			return isSimilar && !misspells(old.pattern, c.pattern)
+		})
+	})
 }
 
 // applyRuleEdits handles the edited rules that cover only some requests, such as those to one path.
@@ -275,12 +310,16 @@ func (f *fit) narrow(r restriction, was identities) {
 		served := f.intersect(reading, was)
 		if still := f.intersect(served, r.admitted); len(still) > 0 && !f.includes(r.admitted, served) {
 			f.readings[i] = still
-			isEdited := func(ref result.Ref) bool { return f.editedPolicies().Has(inventory.KeyOf(ref)) }
-			source := r.sources[max(0, slices.IndexFunc(r.sources, isEdited))]
+			source := f.editedSource(r)
 			f.report(source, effect.Problem("a route now works only with some gateways, and the pods of its gateway are not in the input.").
 				Explain("The result depends on their namespace, service account or labels."))
 		}
 	}
+}
+
+func (f *fit) editedSource(r restriction) result.Ref {
+	isEdited := func(ref result.Ref) bool { return f.editedPolicies().Has(inventory.KeyOf(ref)) }
+	return r.sources[max(0, slices.IndexFunc(r.sources, isEdited))]
 }
 
 func (f *fit) reportConflict(object result.Ref) {
