@@ -240,6 +240,19 @@ func (w *Witnesses) ByProtocol(host string, port int) map[podtext.Protocol]reach
 	return clients
 }
 
+// Schemes returns the schemes of the URLs that might name a port of a host after the change.
+func (w *Witnesses) Schemes(host string, port int) map[dataplane.Scheme]bool {
+	schemes := map[dataplane.Scheme]bool{}
+	for _, d := range w.declared().byHost[ServiceHost(host)] {
+		scheme := dataplane.Scheme(d.NamedAddress().Scheme)
+		isDefaultPort := d.NamedAddress().Port == 0 && scheme == dataplane.HTTP && port == 80
+		if d.inHead && (isDefaultPort || d.ProtocolOn(port) != podtext.UnknownProtocol) {
+			schemes[scheme] = true
+		}
+	}
+	return schemes
+}
+
 func (r Record) awaitsGreetingOn(port int) bool {
 	return r.ProtocolOn(port) == podtext.Opaque && dataplane.IsServerFirstScheme(r.urlScheme)
 }
