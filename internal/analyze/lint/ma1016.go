@@ -53,6 +53,7 @@ func (p *Pass) tcpPorts(g *result.Group, policy *authorizationPolicy, rule int, 
 			name, done = p.nameOf(g), append(done, t.TargetPort)
 		}
 		f := result.Finding{Object: policy.Ref(), Field: fmt.Sprintf("spec.rules[%d]", rule), Symptom: "connection closed"}
+		f.Unproven = forHTTP // the rule works on another port, and no client might need this one
 		if policy.Spec.GetAction() == security.AuthorizationPolicy_DENY {
 			own := fmt.Sprintf("ns[%s]-policy[%s]-rule[%d]", policy.Namespace, policy.Name, rule)
 			if !slices.ContainsFunc(slices.Collect(maps.Values(p.refusals(server, &t))),

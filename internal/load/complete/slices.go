@@ -122,5 +122,9 @@ func namedPort(pod *corev1.Pod, name string, protocol corev1.Protocol) int32 {
 			}
 		}
 	}
+	proxy, _ := snapshot.FindProxyContainer(&pod.Spec)
+	if name == snapshot.EnvoyMetricsPortName && proxy != nil && slices.Contains(proxy.Args, "sidecar") {
+		return snapshot.EnvoyMetricsPort
+	}
 	return 0
 }

@@ -201,7 +201,8 @@ func podPort(pod *snapshot.Pod, port *corev1.ServicePort) (number int, found boo
 			return p.Port, true
 		}
 	}
-	return 0, false
+	number = pod.InjectedPort(port.TargetPort.StrVal)
+	return number, number != 0
 }
 
 // sliceTargets are the endpoints of a namespace's slices by address: for each

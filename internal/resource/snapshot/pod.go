@@ -16,6 +16,20 @@ import (
 // ProxyContainerName is the name that injection gives the sidecar's container.
 const ProxyContainerName = "istio-proxy"
 
+// The container port that injection declares for Envoy's metrics (injection-template.yaml in Istio's istiod chart).
+const (
+	EnvoyMetricsPortName = "http-envoy-prom"
+	EnvoyMetricsPort     = 15090
+)
+
+// InjectedPort returns the number of a sidecar's named port, which a synthesized pod does not list, or 0.
+func (p *Pod) InjectedPort(name string) int {
+	if name == EnvoyMetricsPortName && p.Proxy != nil && slices.Contains(p.Proxy.Args, "sidecar") {
+		return EnvoyMetricsPort
+	}
+	return 0
+}
+
 // AssumedAnnotation marks, with the value "true", an object that completion made.
 // The value "status" marks a Pod manifest that only received a status.
 const AssumedAnnotation = result.AssumedAnnotation

@@ -173,7 +173,7 @@ func TargetPort(port *corev1.ServicePort, pod *Pod) int {
 			return declared.Port
 		}
 	}
-	return 0
+	return pod.InjectedPort(port.TargetPort.StrVal)
 }
 
 // UsesPodAddress reports whether clients connect directly to a gateway's pod: it is on the host
