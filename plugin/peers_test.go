@@ -19,7 +19,8 @@ func TestFilteredScrape(t *testing.T) {
 		return m.object("monitoring.coreos.com/v1", "PodMonitor", "shop/cart", "selector: {matchLabels: {app: cart}}",
 			"podMetricsEndpoints: [{portNumber: 9090, relabelings: ["+relabeling+"]}]")
 	}
-	filtered, rewritten := monitor("{action: keep, regex: cart}"), monitor("{targetLabel: __address__}")
+	filtered, rewritten := monitor("{action: keep, sourceLabels: [__meta_kubernetes_pod_name], regex: cart.*}"),
+		monitor("{targetLabel: __address__}")
 	strict := meshtest.Object("PeerAuthentication", "shop/default", "mtls: {mode: STRICT}")
 	exempt := meshtest.Object("PeerAuthentication", "shop/cart", "selector: {matchLabels: {app: cart}}",
 		"portLevelMtls: {9090: {mode: PERMISSIVE}}")

@@ -31,22 +31,28 @@ func (c *classifier) weighAssumptions(v *verdict) {
 	}
 	condition := c.unknownNewBackend(v)
 	if v.category == broken {
-		condition = cmp.Or(v.filteredScrape(), c.restsOnPlaceholder(v), c.routeInChart(v), c.movesBetweenGateways(v), c.dependsOnReading(v))
+		condition = cmp.Or(v.uncertainScrape(), c.restsOnPlaceholder(v), c.routeInChart(v), c.movesBetweenGateways(v), c.dependsOnReading(v))
 	}
 	if condition.Text != "" {
 		v.setDoubtful(describeOutcome(&v.After), ", ", condition)
 	}
 }
 
-// filteredScrape covers a target that a monitor's relabelings might drop or change.
-func (v *verdict) filteredScrape() dataplane.Doubt {
-	if !v.Destination.Filtered {
-		return dataplane.Doubt{}
+// uncertainScrape covers a target that a monitor's relabelings might drop or change, and a scrape class that the input lacks.
+func (v *verdict) uncertainScrape() dataplane.Doubt {
+	switch {
+	case v.Destination.Filtered:
+		return dataplane.Doubt{
+			Text:     "unless the monitor's relabelings drop or change this target",
+			NextStep: "Allow the scrape, or check that Prometheus does not list this target",
+		}
+	case v.Destination.UnknownClass:
+		return dataplane.Doubt{
+			Text:     "unless the monitor's scrape class has the mesh's certificate",
+			NextStep: "Add the Prometheus resource that defines the class " + effect.ToInput,
+		}
 	}
-	return dataplane.Doubt{
-		Text:     "unless the monitor's relabelings drop or change this target",
-		NextStep: "Allow the scrape, or check that Prometheus does not list this target",
-	}
+	return dataplane.Doubt{}
 }
 
 // setDoubtful reports an outcome that holds only under a condition.

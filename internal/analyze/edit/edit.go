@@ -67,6 +67,7 @@ func Apply(snap *snapshot.Snapshot, fix *result.Fix) (*snapshot.Snapshot, error)
 		meta.Source = original.Source
 		meta.Provenance = original.Provenance
 		meta.ProviderAnnotations = original.ProviderAnnotations
+		meta.DiscoveredAnnotations = original.DiscoveredAnnotations
 	}
 	return cmp.Or(overlay.Restarted(snap, edited), edited), nil
 }

@@ -21,7 +21,7 @@ var systemClientBlocked = &Rule{
 			if r.Source.System == dataplane.Istiod { // see MA1032
 				continue
 			}
-			if r.Filtered {
+			if r.Filtered || r.UnknownClass {
 				continue
 			}
 			// Many manifests have scrape annotations that nothing reads.

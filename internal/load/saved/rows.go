@@ -196,7 +196,8 @@ func (c *coder) row(fields ...any) {
 			c.row(&v.Kind, &v.Namespace, long(&v.Name), &v.Labels, &v.Annotations, &v.Created, long(&v.ResourceVersion), &v.Source)
 			c.cluster(&v.Cluster)
 			c.ownership(&v.Ownership)
-			providerAnnotations(c, v)
+			knownSet(c, 12, &v.ProviderAnnotations)
+			knownSet(c, 20, &v.DiscoveredAnnotations)
 			c.managedBy(&v.ManagedBy)
 			c.provenance(&v.Provenance)
 			c.prunable(&v.Prunable)
@@ -208,18 +209,19 @@ func (c *coder) row(fields ...any) {
 	}
 }
 
-func providerAnnotations(c *coder, m *snapshot.Meta) {
-	if c.format < 12 {
+// knownSet codes a map that older formats lack, and that is nil only if its content is unknown.
+func knownSet(c *coder, since byte, m *map[string]string) {
+	if c.format < since {
 		return
 	}
-	isKnown := m.ProviderAnnotations != nil
+	isKnown := *m != nil
 	c.row(&isKnown)
 	if !isKnown {
 		return
 	}
-	c.row(&m.ProviderAnnotations)
-	if m.ProviderAnnotations == nil {
-		m.ProviderAnnotations = map[string]string{}
+	c.row(m)
+	if *m == nil {
+		*m = map[string]string{}
 	}
 }
 

@@ -40,5 +40,14 @@ func caller(c *coder, v *snapshot.Caller) {
 		if c.format >= 19 {
 			c.row(&t.Filtered)
 		}
+		if c.format >= 20 {
+			list(c, &t.Relabelings, func(c *coder, r *snapshot.Relabeling) {
+				c.row(&r.Action, &r.TargetLabel, &r.Separator, &r.Regex, &r.SourceLabels)
+			})
+		}
 	})
+	if c.format >= 20 {
+		c.row(&v.ScrapeClass)
+		list(c, &v.ScrapeClasses, func(c *coder, s *snapshot.ScrapeClass) { c.row(&s.Name, &s.Default, &s.HasCertificate) })
+	}
 }

@@ -102,6 +102,9 @@ func (b *Builder) metaOf(kind string, m *metav1.ObjectMeta, src result.Source) M
 	if kind == "Service" || kind == "Ingress" {
 		meta.ProviderAnnotations = edge.Digests(m.Annotations)
 	}
+	if kind == "Service" || kind == "Pod" {
+		meta.DiscoveredAnnotations = b.intern.discovered(m.Annotations)
+	}
 	if !m.CreationTimestamp.IsZero() {
 		meta.Created = m.CreationTimestamp.Unix()
 	}

@@ -83,6 +83,7 @@ func TestPod(t *testing.T) {
 		Meta: snapshot.Meta{
 			Kind: "Pod", Namespace: "shop", Name: "web-0", Labels: map[string]string{"app": "web"},
 			Annotations: map[string]string{"proxy.istio.io/config": "x"}, Created: 1000, Source: result.Source{File: "f", Line: 1},
+			DiscoveredAnnotations: map[string]string{"other/key": "?", "plain": "?", "proxy.istio.io/config": "?"},
 		},
 		Owner: snapshot.OwnerRef{Kind: "ReplicaSet", Name: "web-1"}, Generated: true,
 		IPs: []string{"10.0.0.1", "fd00::1"}, Ready: true,

@@ -3,6 +3,7 @@ package snapshot
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,6 +27,30 @@ type Caller struct {
 	// Selector selects the pods or Services of a monitor, in these namespaces. "*" means all namespaces.
 	Selector   *metav1.LabelSelector `json:",omitempty"`
 	Namespaces []string              `json:",omitempty"`
+	// ScrapeClass is the class that a monitor names, and ScrapeClasses are those that a Prometheus defines.
+	// A snapshot of format 19 or less lacks both.
+	ScrapeClass   string        `json:"-"`
+	ScrapeClasses []ScrapeClass `json:"-"`
+}
+
+// ScrapeClass has settings that the Prometheus Operator merges into monitors.
+type ScrapeClass struct {
+	Name                    string
+	Default, HasCertificate bool
+}
+
+// Relabeling is a rule of a monitor, with Prometheus's defaults and an action in lowercase.
+type Relabeling struct {
+	Action, TargetLabel, Separator, Regex string
+	SourceLabels                          []string
+}
+
+// SetsPath reports whether a relabeling changes the path of the scrape.
+func (r Relabeling) SetsPath() bool { return r.TargetLabel == "__metrics_path__" }
+
+// Filters reports whether a relabeling can drop a target.
+func (r Relabeling) Filters() bool {
+	return strings.HasPrefix(r.Action, "keep") || strings.HasPrefix(r.Action, "drop")
 }
 
 // CallerTarget is a Service that the API server calls, or a port that Prometheus scrapes.
@@ -36,6 +61,8 @@ type CallerTarget struct {
 	ServicePort, ContainerPort string `json:",omitempty"`
 	// Filtered is true if relabelings keep only some targets, or set the path. A snapshot of format 18 or less lacks such targets.
 	Filtered bool `json:",omitempty"`
+	// Relabelings are set for a Filtered target, except in a snapshot of format 19.
+	Relabelings []Relabeling `json:"-"`
 }
 
 const (
@@ -67,6 +94,13 @@ type callerObject struct {
 			MatchNames []string
 		}
 		Endpoints, PodMetricsEndpoints []monitorEndpoint
+
+		ScrapeClass   string
+		ScrapeClasses []struct {
+			Name      string
+			Default   bool
+			TLSConfig scrapeTLS
+		}
 	}
 }
 
@@ -76,38 +110,45 @@ type monitorEndpoint struct {
 	Port, Path, Scheme string
 	PortNumber         int
 	TargetPort         intstr.IntOrString
-	TLSConfig          struct {
-		CertFile any
-		Cert     map[string]any
-	}
-	Relabelings []relabeling
+	TLSConfig          scrapeTLS
+	Relabelings        []writtenRelabeling
 }
+
+type scrapeTLS struct {
+	CertFile any
+	Cert     map[string]any
+}
+
+func (t scrapeTLS) hasCertificate() bool { return t.CertFile != nil || len(t.Cert) > 0 }
 
 // path omits the relabelings that depend on a target's labels.
 func (e *monitorEndpoint) path() string {
 	path := cmp.Or(e.Path, metricsPath)
 	for _, r := range e.Relabelings {
-		if r.setsPath() && len(r.SourceLabels) == 0 && strings.HasPrefix(r.Replacement, "/") {
+		if r.withDefaults().SetsPath() && len(r.SourceLabels) == 0 && strings.HasPrefix(r.Replacement, "/") {
 			path = r.Replacement
 		}
 	}
 	return path
 }
 
-type relabeling struct {
+type writtenRelabeling struct {
 	Action, TargetLabel, Replacement string
 	SourceLabels                     []string
+	Separator                        *string
+	Regex                            any // an unquoted true or number is no string
 }
 
-func (r relabeling) setsPath() bool { return r.TargetLabel == "__metrics_path__" }
-
-func (r relabeling) filters() bool {
-	action := strings.ToLower(r.Action)
-	return strings.HasPrefix(action, "keep") || strings.HasPrefix(action, "drop")
+func (r writtenRelabeling) withDefaults() Relabeling {
+	regex := ""
+	if r.Regex != nil {
+		regex = fmt.Sprint(r.Regex)
+	}
+	return Relabeling{strings.ToLower(r.Action), r.TargetLabel, ptr.Deref(r.Separator, ";"), cmp.Or(regex, "(.*)"), r.SourceLabels}
 }
 
 // rewrites reports whether a relabeling changes the address or scheme of the scrape.
-func (r relabeling) rewrites() bool {
+func (r writtenRelabeling) rewrites() bool {
 	return r.TargetLabel == "__address__" || r.TargetLabel == "__scheme__"
 }
 
@@ -138,6 +179,10 @@ func (b *Builder) addCaller(u *unstructured.Unstructured, src result.Source) boo
 		c.addEndpoints(&o, "spec.podMetricsEndpoints", spec.PodMetricsEndpoints)
 	case "ServiceMonitor":
 		c.addEndpoints(&o, "spec.endpoints", spec.Endpoints)
+	case "Prometheus":
+		for _, class := range spec.ScrapeClasses {
+			c.ScrapeClasses = append(c.ScrapeClasses, ScrapeClass{class.Name, class.Default, class.TLSConfig.hasCertificate()})
+		}
 	}
 	return b.keepCaller(u.GetKind(), &o.Metadata, src, &c)
 }
@@ -184,13 +229,14 @@ func (c *Caller) addService(field string, ref *admissionv1.ServiceReference) {
 // and those whose targets are rewritten.
 func (c *Caller) addEndpoints(o *callerObject, field string, endpoints []monitorEndpoint) {
 	c.Selector, c.Namespaces = cmp.Or(o.Spec.Selector, &metav1.LabelSelector{}), o.Spec.NamespaceSelector.MatchNames
+	c.ScrapeClass = o.Spec.ScrapeClass
 	if o.Spec.NamespaceSelector.Any {
 		c.Namespaces = []string{"*"}
 	} else if len(c.Namespaces) == 0 {
 		c.Namespaces = []string{o.Metadata.Namespace}
 	}
 	for i, e := range endpoints {
-		if slices.ContainsFunc(e.Relabelings, relabeling.rewrites) || e.TLSConfig.CertFile != nil || len(e.TLSConfig.Cert) > 0 {
+		if slices.ContainsFunc(e.Relabelings, writtenRelabeling.rewrites) || e.TLSConfig.hasCertificate() {
 			continue
 		}
 		target := CallerTarget{Probe: httpProbe(e.Scheme, 0, e.path())}
@@ -203,7 +249,14 @@ func (c *Caller) addEndpoints(o *callerObject, field string, endpoints []monitor
 			target.ContainerPort = e.Port
 		}
 		target.Field = indexed(field, i)
-		target.Filtered = slices.ContainsFunc(e.Relabelings, relabeling.filters) || slices.ContainsFunc(e.Relabelings, relabeling.setsPath)
+		var rules []Relabeling
+		for _, r := range e.Relabelings {
+			rules = append(rules, r.withDefaults())
+		}
+		if slices.ContainsFunc(rules, Relabeling.Filters) || slices.ContainsFunc(rules, Relabeling.SetsPath) {
+			target.Filtered = true
+			target.Relabelings = rules
+		}
 		c.Targets = append(c.Targets, target)
 	}
 }

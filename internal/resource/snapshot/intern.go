@@ -19,6 +19,7 @@ type interner struct {
 
 	// The values of the previous object, which is usually a replica of the next.
 	lastLabels, lastAnnotations map[string]string
+	lastDiscovered              map[string]string
 	lastStartup                 *PodStartup
 	lastChecks                  *PodChecks
 	lastTemplate                Key

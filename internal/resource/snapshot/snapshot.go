@@ -41,6 +41,9 @@ type Meta struct {
 	// ProviderAnnotations are the load balancer and ingress controller annotations of a Service or Ingress that Annotations omits.
 	// A value is a digest, unless it is a Boolean or a small number. The map is nil in a snapshot of format 11 or less.
 	ProviderAnnotations map[string]string `json:"-"`
+	// DiscoveredAnnotations are all annotations of a Pod or Service, by which monitors can filter their targets.
+	// A value is OmittedValue unless it is a switch, such as "true". The map is nil in a snapshot of format 19 or less.
+	DiscoveredAnnotations map[string]string `json:"-"`
 }
 
 // DryRunAnnotation makes proxies evaluate an AuthorizationPolicy without enforcing it.

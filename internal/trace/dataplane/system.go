@@ -41,6 +41,11 @@ type SystemRequest struct {
 	Target string
 	// Filtered is true if a monitor's relabelings might drop the target, or change its path.
 	Filtered bool
+	// Unannotated is true for a Filtered target that the relabelings drop because of its annotations. It stays in the list,
+	// because a manifest that is overlaid on a cluster lacks the annotations that others have set.
+	Unannotated bool
+	// UnknownClass is true if the monitor names a scrape class that the input lacks. It might have the mesh's certificate.
+	UnknownClass bool
 }
 
 // podDomain ends the host NAME.NAMESPACE.pod, which stands for the pod addresses of a workload.
@@ -188,18 +193,30 @@ func (n *Network) monitorRequests(from Source, c *snapshot.Caller, t *snapshot.C
 	selects := func(m *snapshot.Meta) bool {
 		return (slices.Contains(c.Namespaces, m.Namespace) || slices.Contains(c.Namespaces, "*")) && selector.Matches(labels.Set(m.Labels))
 	}
-	add := func(pod *Pod, port int) {
+	hasCertificate, isClassKnown := n.classCertificate(c.ScrapeClass)
+	usesTLS := Scheme(t.Scheme).IsTLS()
+	if usesTLS && hasCertificate { // as for a certificate in the monitor itself
+		return nil
+	}
+	filter := newTargetFilter(t)
+	add := func(pod *Pod, svc *Service, port int) {
 		probe := t.Probe
-		if probe.Port = cmp.Or(port, t.Port, namedPort(pod, t.ContainerPort)); probe.Port != 0 && !pod.Placeholder() {
+		probe.Port = cmp.Or(port, t.Port, namedPort(pod, t.ContainerPort))
+		if probe.Port == 0 || pod.Placeholder() {
+			return
+		}
+		if fate := filter.apply(pod, svc); fate != targetDropped {
 			r := scrape(from, pod, probe, c.Ref(), t.Field)
-			r.Filtered = t.Filtered
+			r.Filtered = fate != targetKept
+			r.Unannotated = fate == targetUnannotated
+			r.UnknownClass = usesTLS && !isClassKnown
 			list = append(list, r)
 		}
 	}
 	if c.Kind == "PodMonitor" {
 		for _, pod := range n.firstReplicas() {
 			if selects(&pod.Meta) {
-				add(pod, 0)
+				add(pod, nil, 0)
 			}
 		}
 		return list
@@ -211,9 +228,9 @@ func (n *Network) monitorRequests(from Source, c *snapshot.Caller, t *snapshot.C
 		i := slices.IndexFunc(svc.Spec.Ports, func(p corev1.ServicePort) bool { return p.Name == t.ServicePort })
 		for _, pod := range n.Backends(svc) {
 			if t.ServicePort == "" {
-				add(pod, 0)
+				add(pod, svc, 0)
 			} else if i >= 0 {
-				add(pod, TargetPort(&svc.Spec.Ports[i], pod))
+				add(pod, svc, TargetPort(&svc.Spec.Ports[i], pod))
 			}
 		}
 	}
@@ -222,12 +239,11 @@ func (n *Network) monitorRequests(from Source, c *snapshot.Caller, t *snapshot.C
 
 // namedPort returns the number of a container port, or 0. Injection adds the port of Envoy's metrics.
 func namedPort(pod *Pod, name string) int {
-	const envoyMetrics = 15090
 	if i := slices.IndexFunc(pod.Ports, func(p snapshot.ContainerPort) bool { return p.Name == name }); i >= 0 && name != "" {
 		return pod.Ports[i].Port
 	}
-	if name == "http-envoy-prom" && pod.HasProxy() {
-		return envoyMetrics
+	if name == snapshot.EnvoyMetricsPortName && pod.HasProxy() {
+		return snapshot.EnvoyMetricsPort
 	}
 	return 0
 }

@@ -27,8 +27,8 @@ type Destination struct {
 	Ports [2]*mesh.Port
 	// Named marks an address from the configuration of its only client; see Comparison.NamedDestinations.
 	Named bool
-	// Filtered marks a scrape that might not happen; see dataplane.SystemRequest.
-	Filtered bool
+	// Filtered and UnknownClass mark a scrape that might not happen as traced; see dataplane.SystemRequest.
+	Filtered, UnknownClass bool
 
 	client      *Client     // the only client, for a destination that is reached from outside
 	hostHeaders []string    // see Comparison.addHostHeaders

@@ -17,7 +17,9 @@ func (c *Comparison) compareSystemClients(ctx context.Context, visit func(*Diffe
 	earlier := map[origin][]*dataplane.SystemRequest{}
 	requests := c.Networks[Base].SystemRequests()
 	for i := range requests {
-		earlier[originOf(&requests[i])] = append(earlier[originOf(&requests[i])], &requests[i])
+		if r := &requests[i]; !r.Unannotated {
+			earlier[originOf(r)] = append(earlier[originOf(r)], r)
+		}
 	}
 	if len(earlier) == 0 {
 		return nil
@@ -58,7 +60,7 @@ func (c *Comparison) compareSystemClients(ctx context.Context, visit func(*Diffe
 		}
 		request.Source = candidates[i].Source
 		visit(&Difference{
-			Destination: &Destination{Request: request, Filtered: head.Filtered},
+			Destination: &Destination{Request: request, Filtered: head.Filtered, UnknownClass: head.UnknownClass},
 			Request:     request, Client: clients[head.Source], Clients: SetOf(clients[head.Source].ID),
 			Before: summaries[Base], After: summaries[Head],
 		})
