@@ -40,6 +40,7 @@ type Behaviours struct {
 	HeadlessListenerFlag         bool // HL-5: PILOT_ENABLE_HEADLESS_FILTER_CHAIN_LISTENER exists
 	SDSProvider                  bool // CDS-13: an sds provider's service is kept
 	RetiredTracers               bool // CDS-13: the service of a lightstep or opencensus provider is no longer kept
+	LightstepPanics              bool // PANIC-3: a lightstep provider has no tracer, but istiod still builds one (istio/istio#56265)
 
 	WorkloadHealth        bool // REG-14, REG-20: what WorkloadEntries and pods of a ServiceEntry have is their health, and where unhealthy endpoints are sent, unhealthy ones count
 	SelectorWithoutLabels bool // REG-20: an empty workloadSelector selects nothing
@@ -123,6 +124,7 @@ var behaviours = []behaviour{
 	{"CDS-13", minor(26), func(b *Behaviours) { b.GatewayExtras = true }},
 	{"CDS-13", releases{{1, 30, 6, ""}, {1, 31, 2, ""}}, func(b *Behaviours) { b.StableGatewayExtras = true }},
 	{"CDS-13", minor(26), func(b *Behaviours) { b.RetiredTracers = true }},
+	{"PANIC-3", minor(27), func(b *Behaviours) { b.LightstepPanics = true }},
 	{"CDS-13", minor(27), func(b *Behaviours) { b.SDSProvider = true }},
 	{"REG-9", minor(25), func(b *Behaviours) { b.TrafficDistribution = true }},
 	{"REG-9", minor(27), func(b *Behaviours) { b.SameZoneTrafficDistribution = true }},

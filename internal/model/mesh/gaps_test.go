@@ -75,8 +75,8 @@ func TestOddInput(t *testing.T) {
 	}
 }
 
-// TestPanics: what istiod 1.31 falls over on is no answer (istio/istio#61433;
-// pilot/pkg/networking/core/tracing.go has no case for lightstep).
+// The versions come from the announcements of Istio 1.30.8 and 1.31.4 (istio/istio#61450), and from tracing.go and
+// cluster_waypoint.go in each release's pilot/pkg/networking/core.
 func TestPanics(t *testing.T) {
 	const input = `
 apiVersion: v1
@@ -97,16 +97,37 @@ kind: DestinationRule
 metadata: {name: eject, namespace: a}
 spec: {host: "*.example.com", trafficPolicy: {outlierDetection: {consecutive5xxErrors: 3}}}
 `
-	var have []string
-	snap := read(t, input)
-	snap.Overrides.IstioVersion = "1.31.0"
-	for _, g := range mesh.New(snap).Gaps {
-		if strings.Contains(g.Text, "panic") {
-			have = append(have, g.Object.Name+": "+g.Text)
+	const waypoint = `---
+apiVersion: v1
+kind: Namespace
+metadata: {name: a, labels: {istio.io/use-waypoint: waypoint}}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: Gateway
+metadata: {name: waypoint, namespace: a}
+spec: {gatewayClassName: istio-waypoint, listeners: [{name: mesh, port: 15008, protocol: HBONE}]}
+status: {addresses: [{type: IPAddress, value: 10.96.0.9}]}
+`
+	for _, c := range []struct {
+		version, added      string
+		lightstep, outliers bool
+	}{
+		{"1.26.0", "", false, false}, {"1.27.0", "", true, false}, {"1.29.0", "", true, false},
+		{"1.27.0", waypoint, true, false}, {"1.28.0", waypoint, true, true},
+		{"1.30.0", "", true, true}, {"1.30.7", "", true, true}, {"1.30.8", "", true, false},
+		{"1.31.0", "", true, true}, {"1.31.3", "", true, true}, {"1.31.4", "", true, false}, {"1.32.0", "", true, false},
+	} {
+		snap := read(t, input+c.added)
+		snap.Overrides.IstioVersion = c.version
+		snap.Overrides.Env = map[string]string{"PILOT_ENABLE_AMBIENT": "true"}
+		var have string
+		for _, g := range mesh.New(snap).Gaps {
+			have += g.Object.Name + ": " + g.Text + "\n"
 		}
-	}
-	if len(have) != 2 || !strings.Contains(have[0], "provider step uses Lightstep") ||
-		!strings.HasPrefix(have[1], "eject: outlier detection for *.example.com") {
-		t.Errorf("gaps: %q", have)
+		lightstep := strings.Contains(have, "provider step uses Lightstep")
+		outliers := strings.Contains(have, "eject: outlier detection for *.example.com")
+		if lightstep != c.lightstep || outliers != c.outliers {
+			t.Errorf("%s, waypoint %t: %s", c.version, c.added != "", have)
+		}
 	}
 }

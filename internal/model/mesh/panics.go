@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"fmt"
 	"slices"
 
 	meshconfig "istio.io/api/mesh/v1alpha1"
@@ -9,16 +10,11 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/resource/hostname"
 )
 
-// panicGaps notes what makes istiod itself fall over while it computes, so that
-// nobody can tell what proxies get. Both were seen with 1.31; the second ends
-// with 1.32.
+// panicGaps reports the configuration that makes istiod panic, so that no proxy's configuration can be predicted.
 func (v *View) panicGaps(g *gaps) {
-	if !v.Version.AtLeast(1, 31, 0) {
-		return
-	}
 	for _, p := range v.Config.GetExtensionProviders() {
 		_, lightstep := p.GetProvider().(*meshconfig.MeshConfig_ExtensionProvider_Lightstep)
-		if lightstep && slices.Contains(v.Config.GetDefaultProviders().GetTracing(), p.GetName()) {
+		if lightstep && v.Behaviours.LightstepPanics && slices.Contains(v.Config.GetDefaultProviders().GetTracing(), p.GetName()) {
 			g.all("the default tracing provider " + p.GetName() + " uses Lightstep, which makes istiod panic. " +
 				"The proxy configuration cannot be predicted")
 		}
@@ -27,16 +23,25 @@ func (v *View) panicGaps(g *gaps) {
 		return
 	}
 	for _, svc := range v.Services {
-		if svc.Resolution != DynamicDNS {
+		if !v.hasDynamicForwardCluster(svc) {
 			continue
 		}
 		for _, rule := range v.DestinationRules {
 			if hostname.Overlap(rule.Spec.GetHost(), svc.Host) && detectsOutliers(rule.Spec) {
-				g.unmodelled(rule.Ref(), "outlier detection for "+svc.Host+" makes istiod 1.31 panic, "+
-					"because the host has resolution DYNAMIC_DNS (istio/istio#61433). The proxy configuration cannot be predicted")
+				g.unmodelled(rule.Ref(), fmt.Sprintf("outlier detection for %s makes istiod %d.%d panic, "+
+					"because the host has resolution DYNAMIC_DNS (istio/istio#61433). The proxy configuration cannot be predicted",
+					svc.Host, v.Version.Major, v.Version.Minor))
 			}
 		}
 	}
+}
+
+// hasDynamicForwardCluster includes waypoints, which got such clusters before sidecars did (Istio cluster_waypoint.go).
+func (v *View) hasDynamicForwardCluster(svc *Service) bool {
+	if svc.Resolution != DynamicDNS {
+		return false
+	}
+	return v.Behaviours.DynamicDNSClusters || v.Behaviours.HBONE.DynamicDNS && v.ServiceWaypoint(svc).Waypoint != nil
 }
 
 func detectsOutliers(rule *networking.DestinationRule) bool {
