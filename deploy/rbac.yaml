@@ -38,6 +38,9 @@ rules:
   - apiGroups: [monitoring.coreos.com]
     resources: [podmonitors, servicemonitors]
     verbs: [list]
+  - apiGroups: [keda.sh]
+    resources: [scaledobjects]
+    verbs: [list]
   - apiGroups: [networking.istio.io]
     resources:
       - destinationrules
@@ -116,7 +119,4 @@ rules:
     verbs: [list]
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
-    verbs: [list]
-  - apiGroups: [keda.sh]
-    resources: [scaledobjects]
     verbs: [list]

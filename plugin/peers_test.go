@@ -67,6 +67,30 @@ func TestServerThatKEDAStarts(t *testing.T) {
 	m.diff(idle+scaler, "", passes, "")
 }
 
+func TestClientThatKEDAStarts(t *testing.T) {
+	m := newOutageMesh(t)
+	running := meshtest.Namespaces("jobs") + meshtest.Workload{Name: "jobs/worker"}.String()
+	idle := strings.Replace(running, "replicas: 1", "replicas: 0", 1)
+	scaler := m.object("keda.sh/v1alpha1", "ScaledObject", "jobs/worker", "scaleTargetRef: {name: worker}", "triggers: [{type: cron}]")
+	m.shared += meshtest.Namespaces("pay") + m.app("pay/pay", "") + meshtest.Object("PeerAuthentication", "pay/default", "mtls: {mode: STRICT}")
+	hides := meshtest.Object("Sidecar", "jobs/default", "egress: [{hosts: ['./*']}]")
+	for scaler, status := range map[string]int{
+		scaler: breaks,
+		"":     passes,
+		meshtest.Annotated(scaler, "autoscaling.keda.sh/paused-replicas: '0'"): passes,
+		strings.Replace(scaler, "{name: worker}", "{name: other}", 1):          passes,
+	} {
+		m.diff(idle+scaler, idle+scaler+hides, status, "")
+		m.diff(running+scaler, idle+scaler+hides, status, "")
+		m.diff(idle+scaler, running+scaler+hides, status, "")
+		m.diff(running+scaler, idle+scaler, passes, "")
+	}
+	m.diff(idle, idle+scaler+hides, breaks, "")
+	m.diff(idle+scaler, idle+hides, passes, "")
+	m.diff(idle+scaler+hides, idle+scaler, passes, "")
+	m.diff("", idle+scaler+hides, passes, "")
+}
+
 func TestScaleDownNeedsAnAlternativeInTheSameValue(t *testing.T) {
 	m := newOutageMesh(t)
 	db := func(replicas int) string {

@@ -7,8 +7,10 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/expect"
-	"github.com/mesh-audit/mesh-audit/internal/model/naming"
+	"github.com/mesh-audit/mesh-audit/internal/load/idle"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // allPods lists the selected pods, with or without a proxy.
@@ -58,12 +60,17 @@ func podsNamed(g *global, m *audit.Mesh, name string) ([]result.Proxy, error) {
 	namespace := strings.TrimSuffix(strings.TrimSuffix(name, "*"), "/")
 	pods := slices.DeleteFunc(allPods(m, audit.Selection{Namespace: namespace}), func(p result.Proxy) bool {
 		isSystem := namespace == "" && p.Kind == result.Pod && (p.Namespace == "kube-system" || p.Namespace == m.Views[0].RootNamespace)
-		kind, _, _ := strings.Cut(p.Workload, "/")
-		mayBeRetired := p.Idle && !naming.RunsOnDemand(kind)
-		return isSystem || mayBeRetired || p.Kind == result.Waypoint
+		return isSystem || p.Idle && mayBeRetired(m, &p) || p.Kind == result.Waypoint
 	})
 	if len(pods) == 0 {
 		return nil, errors.New("no workload matches " + name)
 	}
 	return pods, nil
+}
+
+func mayBeRetired(m *audit.Mesh, p *result.Proxy) bool {
+	return slices.ContainsFunc(m.Clusters, func(c *mesh.Cluster) bool {
+		pod := snapshot.Find(c.Snapshot.Pods, snapshot.Key{Kind: "Pod", Namespace: p.Namespace, Name: p.Name})
+		return c.ReportedName() == p.Cluster && pod != nil && idle.MayBeRetired(pod)
+	})
 }

@@ -140,6 +140,8 @@ type live struct {
 	fairness  fairness
 	user      result.APIUser // who is asking; zero: not asked for
 
+	lacksScaledObjects bool // the list of all namespaces failed
+
 	mu sync.Mutex // guards options.Progress
 }
 

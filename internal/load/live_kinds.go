@@ -18,6 +18,7 @@ type liveKind struct {
 // kinds are not read.
 func (l *live) liveKinds() []liveKind {
 	list := slices.Concat(kubernetesResources, istioResources, routingResources, unmodelledResources, callerResources)
+	list = append(list, scaledObjects)
 	if !l.mayServe(discoveryv1.SchemeGroupVersion.WithResource("endpointslices")) {
 		list = append(list, liveKind{groupKind{Kind: "Endpoints"}, "endpoints", v1, "service endpoints"})
 	}

@@ -57,6 +57,12 @@ func (l *live) unread(k liveKind, err error, why string) {
 		l.gap(result.Assumed, result.Ref{Kind: k.Kind}, "cannot list %s: %s; NetworkPolicies are not evaluated", k.resourceName(), why)
 		return
 	}
+	if k.groupKind == scaledObjects.groupKind && !l.lacksScaledObjects {
+		l.lacksScaledObjects = true
+		l.gap(result.Assumed, result.Ref{Kind: k.Kind},
+			"cannot list %s: %s; workloads that KEDA scaled to zero are treated as retired", k.resourceName(), why)
+		return
+	}
 	if isCaller(k.groupKind) {
 		l.gap(result.Assumed, result.Ref{Kind: k.Kind}, "cannot list %s: %s; %s are not checked", k.resourceName(), why, k.facts)
 		return

@@ -9,8 +9,13 @@ var scalingResources = []liveKind{
 	{groupKind{Group: "policy", Kind: "PodDisruptionBudget"}, "poddisruptionbudgets", v1, "istiod's disruption budget"},
 	{groupKind{Kind: "LimitRange"}, "limitranges", v1, "default resource limits for istiod"},
 	{groupKind{Kind: "ResourceQuota"}, "resourcequotas", v1, "istiod's resource quota"},
-	{groupKind{Group: "keda.sh", Kind: "ScaledObject"}, "scaledobjects", []string{"v1alpha1"}, "istiod's KEDA autoscaling settings"},
 	{groupKind{Group: "autoscaling.k8s.io", Kind: "VerticalPodAutoscaler"}, "verticalpodautoscalers", v1, "vertical autoscaling of istiod"},
+}
+
+// scaledObjects show which workloads at 0 replicas will start again. They are optional, because older roles grant them only in
+// istiod's namespace.
+var scaledObjects = liveKind{
+	groupKind{Group: "keda.sh", Kind: "ScaledObject"}, "scaledobjects", []string{"v1alpha1"}, "istiod's KEDA autoscaling settings",
 }
 
 // readScaling lists them in the namespaces of the control planes alone.
@@ -23,6 +28,9 @@ func (l *live) readScaling(ctx context.Context) {
 		done[istiod.Namespace] = true
 		for _, k := range scalingResources {
 			l.read(ctx, k, istiod.Namespace)
+		}
+		if l.lacksScaledObjects {
+			l.read(ctx, scaledObjects, istiod.Namespace)
 		}
 	}
 }

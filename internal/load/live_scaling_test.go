@@ -56,7 +56,7 @@ func TestLiveScaling(t *testing.T) {
 		}
 		return s
 	}
-	if s := read(false); len(s.Scalers)+len(s.Budgets) > 0 {
+	if s := read(false); len(s.Scalers) != 1 || s.Scalers[0].Kind != "ScaledObject" || len(s.Budgets) > 0 {
 		t.Errorf("not asked for: %+v %+v", s.Scalers, s.Budgets)
 	}
 	s := read(true)
@@ -95,6 +95,40 @@ func TestLiveScalingForbidden(t *testing.T) {
 		"the analysis has no data on istiod's autoscaling settings"}
 	if diff := cmp.Diff(want, gaps(s)); diff != "" {
 		t.Error(diff)
+	}
+}
+
+func TestLiveScaledObjectsOfWorkloads(t *testing.T) {
+	const worker = `
+---
+apiVersion: keda.sh/v1alpha1
+kind: ScaledObject
+metadata: {name: worker, namespace: shop}
+spec: {scaleTargetRef: {name: worker}, triggers: [{type: cron}]}`
+	for _, isForbidden := range []bool{false, true} {
+		server, config := apistub.New(t, liveText(t)+scaling+worker)
+		server.Fail = func(w http.ResponseWriter, r *http.Request, _ int) bool {
+			isDenied := isForbidden && strings.HasSuffix(r.URL.Path, "v1alpha1/scaledobjects")
+			return isDenied && apistub.Refuse(w, http.StatusForbidden, metav1.StatusReasonForbidden, "you may not")
+		}
+		s, err := load.Live(t.Context(), load.LiveOptions{Config: config, QPS: 1000, Burst: 1000, Scaling: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var want []string
+		if isForbidden {
+			want = []string{"assumed ScaledObject: cannot list scaledobjects.keda.sh: forbidden: you may not; " +
+				"workloads that KEDA scaled to zero are treated as retired"}
+		}
+		if diff := cmp.Diff(want, gaps(s)); diff != "" {
+			t.Error(diff)
+		}
+		isScaled := func(namespace, name string) bool {
+			return s.ScalesFromZero(snapshot.Key{Kind: "Deployment", Namespace: namespace, Name: name})
+		}
+		if isScaled("shop", "worker") == isForbidden || !isScaled("istio-system", "istiod") {
+			t.Errorf("forbidden %t: %+v", isForbidden, s.Scalers)
+		}
 	}
 }
 

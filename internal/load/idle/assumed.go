@@ -24,7 +24,7 @@ func Inject(revisions []*snapshot.Snapshot, templates []snapshot.Pod, unlabeled 
 			injected[i] = injected[0]
 			continue
 		}
-		pods := o.synthesize(o.injectionOf(m), clients, addresses).Pods
+		pods := o.synthesize(o.injectionOf(m), clients, m, addresses).Pods
 		for j := range pods {
 			pod := &pods[j]
 			pod.Name = pod.Owner.Name

@@ -86,5 +86,10 @@ func clientKey(w *snapshot.Workload) snapshot.Key {
 
 // MayBeRetired reports whether a pod simulates a workload that might never run again, such as a Deployment at 0 replicas.
 func MayBeRetired(pod *snapshot.Pod) bool {
-	return pod.Idle && !naming.RunsOnDemand(inventory.WorkloadOf(pod).Kind)
+	return pod.Idle && !pod.ScalesFromZero && !naming.RunsOnDemand(inventory.WorkloadOf(pod).Kind)
+}
+
+// scalesFromZero reports whether KEDA starts a workload of a cluster.
+func scalesFromZero(s *snapshot.Snapshot, w *snapshot.Workload) bool {
+	return s.ScalesFromZero(inventory.KeyOf(w.Definition()))
 }

@@ -27,7 +27,10 @@ func RunPair(base, head *snapshot.Snapshot, o Options) (newBase, newHead *snapsh
 	inBase, scaledUp := comparableClients(before, after, gaps)
 	inHead := inBase
 	if !sharedPods || !isShared(before.Workloads, after.Workloads) || len(before.CustomWorkloads())+len(after.CustomWorkloads()) > 0 {
-		inHead, _ = comparableClients(after, before, gaps) // scaling to zero removes a client
+		var scaledDown []snapshot.Workload
+		inHead, scaledDown = comparableClients(after, before, gaps)
+		isRemoved := func(w snapshot.Workload) bool { return !scalesFromZero(after, &w) }
+		inHead = append(inHead, slices.DeleteFunc(scaledDown, isRemoved)...)
 	}
 	inBase = slices.Concat(inBase, scaledUp)
 	if len(inBase)+len(inHead) == 0 {
@@ -35,11 +38,12 @@ func RunPair(base, head *snapshot.Snapshot, o Options) (newBase, newHead *snapsh
 	}
 	addresses := unusedAddresses(base, head)
 	baseInjection, headInjection := o.injectionOf(base), o.injectionOf(head)
-	synthesized := o.synthesize(baseInjection, inBase, addresses)
+	// The head decides which clients will start again.
+	synthesized := o.synthesize(baseInjection, inBase, after, addresses)
 	base = o.add(base, inBase, synthesized)
 	reusable := reflect.DeepEqual(inBase, inHead) && reflect.DeepEqual(baseInjection, headInjection)
 	if !reusable {
-		synthesized = o.synthesize(headInjection, inHead, addresses)
+		synthesized = o.synthesize(headInjection, inHead, after, addresses)
 	}
 	head = o.add(head, inHead, synthesized)
 	if sharedPods && (reusable || reflect.DeepEqual(base.In(o.Cluster).Pods, head.In(o.Cluster).Pods)) {

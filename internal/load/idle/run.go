@@ -24,7 +24,7 @@ func Run(m *snapshot.Snapshot, clients []snapshot.Workload, o Options) *snapshot
 	if len(clients) == 0 {
 		return m
 	}
-	return o.add(m, clients, o.synthesize(o.injectionOf(m), clients, unusedAddresses(m)))
+	return o.add(m, clients, o.synthesize(o.injectionOf(m), clients, m.In(o.Cluster), unusedAddresses(m)))
 }
 
 // add returns a copy of a mesh with the synthesized pods and namespaces of its clients.
@@ -49,7 +49,10 @@ func (o Options) add(m *snapshot.Snapshot, clients []snapshot.Workload, synthesi
 }
 
 // synthesize returns the pods of the clients, and their namespaces. It runs each client as a CronJob in an otherwise empty cluster.
-func (o Options) synthesize(in injection, clients []snapshot.Workload, addresses *complete.Assigned) *snapshot.Snapshot {
+// scalers has the ScaledObjects.
+func (o Options) synthesize(
+	in injection, clients []snapshot.Workload, scalers *snapshot.Snapshot, addresses *complete.Assigned,
+) *snapshot.Snapshot {
 	empty := new(*in.resources)
 	empty.Workloads = make([]snapshot.Workload, 0, len(clients))
 	jobs := make(map[snapshot.Key]bool, len(clients))
@@ -84,6 +87,7 @@ func (o Options) synthesize(in injection, clients []snapshot.Workload, addresses
 			pod.Provenance = &snapshot.Provenance{Manifest: snapshot.OwnerRef{Kind: definition.Kind, Name: definition.Name}}
 		}
 		pod.Idle = true
+		pod.ScalesFromZero = scalesFromZero(scalers, simulated[job])
 		pod.Created = 1 // equal on both sides of a comparison, and part of the digests in acceptance files
 		pods = append(pods, pod)
 	}

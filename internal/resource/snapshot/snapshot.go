@@ -103,8 +103,8 @@ type Snapshot struct {
 	ConfigMaps []ConfigMap // istio, istio-<revision> and what istiods share only
 	Istiods    []Istiod
 	Webhooks   []Webhook
-	Scalers    []Scaler                         // what was read of istiod's namespaces, or of files
-	Budgets    []Budget                         // likewise
+	Scalers    []Scaler                         // of a cluster: all ScaledObjects, and the others in istiod's namespaces
+	Budgets    []Budget                         // what was read of istiod's namespaces, or of files
 	Ranges     []Config[*corev1.LimitRangeSpec] // likewise, and of ResourceQuotas
 
 	// What the API server has to do with requests (API Priority and Fairness).
@@ -384,6 +384,8 @@ type Pod struct {
 	// Idle marks the pod that simulates the requests of a workload without running pods. It is never an endpoint,
 	// adds nothing to a total, and is not saved.
 	Idle bool `json:"-"`
+	// ScalesFromZero marks an idle pod whose workload KEDA starts. It is not saved.
+	ScalesFromZero bool `json:"-"`
 	// Moved marks a pod of the base whose restart the head simulates. It is not saved.
 	Moved bool `json:"-"`
 
