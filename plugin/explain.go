@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
+	"path"
 	"slices"
 	"strings"
 
@@ -212,6 +213,7 @@ func (o *explainOptions) run(ctx context.Context, g *global, arguments []string)
 	}
 	o.input.Idle = input.IdleWithTemplate
 	o.input.AssumeWorkloads = true
+	o.input.Rendering.HookPhase.Running = path.Base(o.selection.asked) // the client can be a hook's Job
 	in, err := o.input.mesh(ctx, g)
 	if err != nil {
 		return err

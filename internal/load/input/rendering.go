@@ -32,6 +32,7 @@ func (c *comparison) renderingInTree(typed *render.Settings) (render.Settings, e
 	out := *typed
 	out.WorkTree, out.Pool, out.Values, out.Trial = c.repo.top, c.Rendering.Pool, nil, c.Rendering.Trial
 	out.Ignored = c.Rendering.Ignored
+	out.HookPhase = c.Rendering.HookPhase
 	out.AddedKustomizations = nil
 	for _, name := range c.Rendering.AddedKustomizations {
 		inside, err := c.inRepository(name)

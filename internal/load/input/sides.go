@@ -129,7 +129,7 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 	if _, rev := s.Revisions(); s.Head == "" && rev != "" {
 		s.Head = "git:" + rev
 	}
-	if s.Rendering.Trial.Assumes == render.SameInput {
+	if s.Rendering.Trial.Assumes == render.SameInput && s.Rendering.HookPhase.Finished == nil {
 		s.live, s.trialCache = nil, nil
 	} else {
 		s.Loaded, s.Notef, s.Rendering.SkipUnchanged = func(*load.Result) {}, func(string, ...any) {}, false

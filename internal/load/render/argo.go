@@ -89,7 +89,7 @@ func (s *step) application(ctx context.Context) error {
 			if err != nil {
 				s.fail(err)
 			}
-			s.emit(slices.DeleteFunc(docs, isTransientInArgo), s.targetNamespace)
+			s.emit(s.inHookPhase(docs, argoHook), s.targetNamespace)
 		})
 	}
 	metadata := spec.SyncPolicy.ManagedNamespaceMetadata

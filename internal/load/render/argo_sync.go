@@ -9,22 +9,8 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/appset"
-	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
-
-// isTransientInArgo reports a hook that does not stay in the cluster. Argo CD's annotations take precedence over Helm's.
-// See https://argo-cd.readthedocs.io/en/stable/user-guide/sync-waves/.
-func isTransientInArgo(doc source.Document) bool {
-	phases := strings.Split(strings.ReplaceAll(annotation(&doc, "argocd.argoproj.io/hook"), " ", ""), ",")
-	if phases[0] == "" {
-		return helm.IsTransientHook(doc)
-	}
-	if !slices.ContainsFunc(phases, func(phase string) bool { return phase == "presync" || phase == "sync" || phase == "postsync" }) {
-		return true
-	}
-	return !helm.RunsToCompletion(doc) && strings.Contains(annotation(&doc, "argocd.argoproj.io/hook-delete-policy"), "hooksucceeded")
-}
 
 // registeredClusters returns the clusters whose Argo CD Secrets are in an index.
 func registeredClusters(known *index) (clusters []appset.Cluster) {

@@ -26,6 +26,7 @@ type step struct {
 	entry         *entry
 	parent        *step           // the controller that deploys this one
 	controller    source.Document // zero if the step renders the entry itself
+	hookJobs      []string        // see Summary.HookJobs
 	spec          string          // digest of the controller's spec
 	object        result.Ref      // what gaps refer to
 	known         *index

@@ -34,6 +34,8 @@ type Summary struct {
 	Patched     []Edit   // of kustomizations and patches, in no particular order
 	Definitions map[source.ID][]Definition
 	References  []string // the submodules, symbolic links and Git LFS pointers that were found in directories
+	// HookJobs are the hooks' Jobs and Pods whose requests can depend on a transient hook. A generated name ends with "*".
+	HookJobs []string
 	// IgnoredFields are all unknown fields, including the misplaced ones.
 	IgnoredFields []IgnoredField
 	// UndeployedTemplates is true for each Diagnostic.Document that only undeployed templates contain.

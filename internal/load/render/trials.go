@@ -29,6 +29,9 @@ type Comparison struct {
 	// Trial is zero in the first comparison. Loading both sides sets Trials to those that apply to the input.
 	Trial  Trial
 	Trials []Trial
+	// HookPhase is zero in the first reading. Loading both sides sets HookJobs to those of their summaries.
+	HookPhase HookPhase
+	HookJobs  []string
 	// Unused is set by loading two revisions. See Account.
 	Unused []UnusedFile
 	// GeneratorEdits is set by loading two Git revisions with --render. It lists the changed files.

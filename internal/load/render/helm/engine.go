@@ -109,7 +109,7 @@ func runEngine(r *Request) (out engineOutput, err error) {
 			texts[name] = string(source.DropSchemas([]byte(texts[name])))
 		}
 		if !strings.HasSuffix(name, "NOTES.txt") {
-			out.Templates = append(out.Templates, renderedTemplate{names[name], lastingDocuments(texts[name])})
+			out.Templates = append(out.Templates, renderedTemplate{names[name], createdDocuments(texts[name])})
 		}
 	}
 	out.Storable = !r.KeepsSecrets && removeSecretValues(out.Templates) && out.Failure == nil && len(out.Missing) == 0
@@ -125,14 +125,14 @@ var splitOutputs struct {
 
 const maxRememberedBytes = 8 << 20
 
-// lastingDocuments returns a template's resources, except for transient hooks.
-func lastingDocuments(output string) []source.Document {
+// createdDocuments returns a template's resources, except for unused hooks.
+func createdDocuments(output string) []source.Document {
 	known := &splitOutputs
 	if known.docs == nil || known.bytes > maxRememberedBytes {
 		known.docs, known.bytes = map[string][]source.Document{}, 0
 	}
 	if _, found := known.docs[output]; !found {
-		known.docs[output], known.bytes = slices.DeleteFunc(splitOutput(output), IsTransientHook), known.bytes+len(output)
+		known.docs[output], known.bytes = slices.DeleteFunc(splitOutput(output), IsUnusedHook), known.bytes+len(output)
 	}
 	return slices.Clone(known.docs[output])
 }

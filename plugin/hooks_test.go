@@ -1,0 +1,105 @@
+package plugin_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+)
+
+const databaseURL = "'postgres://db.vendor.example:5432/app'"
+
+var (
+	migrationJob = "---\napiVersion: batch/v1\nkind: Job\nmetadata: {name: migrate, namespace: shop, annotations: {HOOK}}\n" +
+		"spec: {template: {metadata: {labels: {app: migrate}}, spec: {restartPolicy: Never, containers: [{name: app, image: app, " +
+		"env: [{name: DB_URL, value: " + databaseURL + "}]}]}}}\n"
+	databaseEntry = "---\napiVersion: networking.istio.io/v1\nkind: ServiceEntry\nmetadata: {name: db, namespace: shop, annotations: {HOOK}}\n" +
+		"spec: {hosts: [db.vendor.example], resolution: DNS, ports: [{number: 5432, name: tcp, protocol: TCP}]}\n"
+	databaseClient = strings.Replace(meshtest.Workload{Name: "shop/reports"}.String(), "image: app",
+		"image: app, env: [{name: DB_URL, value: "+databaseURL+"}]", 1)
+)
+
+func asHelmHook(manifest, events, weight string) string {
+	return strings.Replace(manifest, "HOOK",
+		"helm.sh/hook: '"+events+"', helm.sh/hook-weight: '"+weight+"', helm.sh/hook-delete-policy: hook-succeeded", 1)
+}
+
+func asArgoHook(manifest, phase, wave string) string {
+	const prefix = "argocd.argoproj.io/"
+	return strings.Replace(manifest, "HOOK",
+		prefix+"hook: "+phase+", "+prefix+"sync-wave: '"+wave+"', "+prefix+"hook-delete-policy: HookSucceeded", 1)
+}
+
+// hookRepository has a mesh that blocks unknown hosts, and a chart with some manifests.
+func hookRepository(t *testing.T, manifests string, usesArgo bool) string {
+	t.Helper()
+	mesh := meshtest.Namespace("istio-system") + meshtest.Namespaces("shop") + meshtest.Workload{Name: "shop/web"}.String() +
+		meshtest.MeshConfig("outboundTrafficPolicy: {mode: REGISTRY_ONLY}")
+	if usesArgo {
+		mesh += "---\n{apiVersion: argoproj.io/v1alpha1, kind: Application, metadata: {name: shop, namespace: argocd}, spec: {" +
+			"source: {repoURL: 'https://git.example/deploy.git', path: shop}, syncPolicy: {automated: {prune: true}}, " +
+			"destination: {server: 'https://kubernetes.default.svc', namespace: shop}}}\n"
+	}
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"mesh.yaml": mesh, "shop/Chart.yaml": "{apiVersion: v2, name: shop, version: 1.0.0}",
+		"shop/templates/all.yaml": meshtest.Workload{Name: "shop/cart"}.String() + manifests,
+	} {
+		name = filepath.Join(dir, name)
+		if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+// The order of hooks comes from execHook in Helm's pkg/action/hooks.go, and from Argo CD's documentation of sync waves.
+func TestJobSeesItsSiblingHooks(t *testing.T) {
+	const pre = "pre-install,pre-upgrade"
+	job, entry := asHelmHook(migrationJob, pre, "0"), asHelmHook(databaseEntry, pre, "-5")
+	lasting := strings.Replace(databaseEntry, "HOOK", "", 1)
+	withSettings := strings.Replace(job, "env: [{name: DB_URL, value: "+databaseURL+"}]", "envFrom: [{configMapRef: {name: db}}]", 1) +
+		asHelmHook("---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: db, namespace: shop, annotations: {HOOK}}, "+
+			"data: {DB_URL: "+databaseURL+"}}\n", pre, "-5")
+	laterJob := asHelmHook(strings.ReplaceAll(migrationJob, "migrate", "seed"), "post-install", "0")
+	withoutProxy := strings.Replace(job, "app: migrate", "app: migrate, sidecar.istio.io/inject: 'false'", 1)
+	generated := strings.Replace(asArgoHook(migrationJob, "Sync", "0"), "name: migrate", "generateName: migrate-", 1)
+	for name, c := range map[string]struct {
+		base, head string
+		usesArgo   bool
+		status     int
+	}{
+		"no entry":               {head: job, status: breaks},
+		"earlier entry":          {head: job + entry},
+		"same weight, name":      {head: job + asHelmHook(databaseEntry, pre, "0")},
+		"later entry":            {head: job + asHelmHook(databaseEntry, pre, "5"), status: breaks},
+		"entry of one event":     {head: job + asHelmHook(databaseEntry, "pre-install", "-5"), status: breaks},
+		"Job of another event":   {head: job + entry + laterJob, status: breaks},
+		"lasting client":         {head: job + entry + databaseClient, status: breaks},
+		"entry becomes a hook":   {base: job + lasting + databaseClient, head: job + entry + databaseClient, status: breaks},
+		"entry is deleted":       {base: job + entry, head: job, status: breaks},
+		"entry is edited":        {base: job + entry, head: job + strings.Replace(entry, "5432", "5433", 1), status: breaks},
+		"repair":                 {base: job, head: job + entry},
+		"both are deleted":       {base: job + entry},
+		"address in a ConfigMap": {head: withSettings, status: breaks},
+		"ConfigMap and entry":    {head: withSettings + entry},
+		"Job without a proxy":    {head: withoutProxy + entry},
+		"earlier phase":          {head: generated + asArgoHook(databaseEntry, "PreSync", "9"), usesArgo: true},
+		"later wave":             {head: generated + asArgoHook(databaseEntry, "Sync", "1"), usesArgo: true, status: breaks},
+		"Helm hooks in a sync":   {head: job + asHelmHook(databaseEntry, "pre-install", "0"), usesArgo: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			base, head := hookRepository(t, c.base, c.usesArgo), hookRepository(t, c.head, c.usesArgo)
+			outageMesh{T: t}.expect(c.status, "", "diff", base, head, "-R", "--fail-on", "lost,unreachable")
+		})
+	}
+	dir := hookRepository(t, job+entry+databaseClient, false)
+	for client, status := range map[string]int{"shop/migrate": passes, "shop/reports": breaks} {
+		outageMesh{T: t}.expect(status, "", "explain", client, "tcp://db.vendor.example:5432", "-R", "-f", dir)
+	}
+}
