@@ -42,17 +42,25 @@ func (d *draft) keepIsolationAtWaypoint(step *Step, svc *service, withEgressPoli
 	}
 }
 
-// deniedByIngress returns the identities that no ingress rule admits to a port, or nil if the port is open to all pods.
-func (s *survey) deniedByIngress(server *workload, port int) *security.Source {
-	policies := s.isolating(ingress, server)
-	var peers []networkPeer
-	for _, p := range policies {
-		for _, rule := range filter(p.Spec.Ingress, func(r ingressRule) bool { return netpol.IncludesPort(r.Ports, server.pod, port) }) {
-			if len(rule.From) == 0 {
-				return nil
+// ingressPeers returns the peers of the ingress rules for any of some ports. isOpen is true if one of these rules admits all peers.
+func (s *survey) ingressPeers(server *workload, ports ...int) (peers []networkPeer, isOpen bool) {
+	for _, p := range s.isolating(ingress, server) {
+		for _, rule := range p.Spec.Ingress {
+			if slices.ContainsFunc(ports, func(port int) bool { return netpol.IncludesPort(rule.Ports, server.pod, port) }) {
+				peers = append(peers, rule.From...)
+				isOpen = isOpen || len(rule.From) == 0
 			}
-			peers = append(peers, rule.From...)
 		}
+	}
+	return peers, isOpen
+}
+
+// deniedByIngress returns the identities that no ingress rule admits to any of some ports, or nil if a port is open to all pods.
+func (s *survey) deniedByIngress(server *workload, ports ...int) *security.Source {
+	policies := s.isolating(ingress, server)
+	peers, isOpen := s.ingressPeers(server, ports...)
+	if isOpen {
+		return nil
 	}
 	matches := s.network.PeerTest(server.Namespace, peers)
 	admits := func(p netpol.Peer) bool { return len(peers) > 0 && matches(p) }

@@ -22,6 +22,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/trace/netpol"
 )
 
 // Options provide the evidence and select the namespaces.
@@ -106,13 +107,14 @@ type draft struct {
 	unpatchedRules map[*policy][]*security.Rule // before the exemptions that are in no step yet
 	guards         []*guard
 
-	losses        []failure  // that no comparison shows
-	isolated      []*service // see keepIsolationAtWaypoint
-	opened        map[*service][]tunnel
-	restricted    []*service // see keepPortsClosed
-	deadOriginals []*policy  // see retire
-	deleted       []*policy  // the dead originals, and the policies of which ztunnel can enforce nothing
-	reduced       []*policy  // the policies that keep only their L4 rules
+	losses        []failure              // that no comparison shows
+	isolated      []*service             // see keepIsolationAtWaypoint
+	opened        map[*workload][]tunnel // by server
+	ingressOnly   *netpol.Evaluator      // see keepPortsClosed
+	restricted    []*workload            // see keepPortsClosed
+	deadOriginals []*policy              // see retire
+	deleted       []*policy              // the dead originals, and the policies of which ztunnel can enforce nothing
+	reduced       []*policy              // the policies that keep only their L4 rules
 	deniedMirrors []string
 }
 
@@ -149,7 +151,7 @@ func (s *survey) newDraft(moving map[string]bool) *draft {
 		survey: s, moving: moving, called: map[calledKey]bool{}, guards: slices.Clone(s.earlierGuards),
 		names: map[snapshot.Key]bool{}, plannedSpecs: map[snapshot.Key]any{}, plannedLabels: map[*workload]map[string]string{},
 		labeled: map[string]bool{}, copied: map[copyKey]*snapshot.Meta{},
-		denyRules: map[*policy][]*security.Rule{}, unpatchedRules: map[*policy][]*security.Rule{},
+		denyRules: map[*policy][]*security.Rule{}, unpatchedRules: map[*policy][]*security.Rule{}, opened: map[*workload][]tunnel{},
 	}
 }
 

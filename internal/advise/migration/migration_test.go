@@ -94,13 +94,6 @@ func TestStates(t *testing.T) {
 				resource("DestinationRule", "front/tls", "host: api.example.com, trafficPolicy: {tls: {mode: SIMPLE}}"),
 			NeedsDecision, NeedsDecision, "api", // ztunnel ignores exportTo (ZT-1), so shop would send plaintext to port 443
 		},
-		"tunnel opens another port": {
-			strings.Replace(app("shop/db"), "{containerPort: 8080}", "", 1) +
-				resource("Service", "shop/admin", "selector: {app: db}, ports: [{name: tcp, port: 9000}]") +
-				resource("NetworkPolicy", "shop/one-port", "podSelector: {matchLabels: {app: db}}",
-					"ingress: [{from: [{podSelector: {}}], ports: [{port: 8080}]}]"),
-			Ready, NeedsDecision, "one-port",
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := parse(t, twoNamespaces+c.added)

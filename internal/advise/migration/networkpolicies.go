@@ -1,7 +1,6 @@
 package migration
 
 import (
-	"cmp"
 	"maps"
 	"reflect"
 	"slices"
@@ -135,6 +134,9 @@ func (d *draft) addNetworkPolicies(step *Step) {
 			d.connectWaypoint(step, key, svc.view)
 		}
 	}
+	for _, w := range filter(d.workloads, lacksService) {
+		d.allowTunnelsToPods(step, nil, ownPods(w, w.Name+"-pods"))
+	}
 	d.keepPortsClosed(step)
 	for _, name := range d.switching() {
 		d.allowProbes(step, filter(d.inNamespace[name], d.endsAmbient))
@@ -158,77 +160,6 @@ func (d *draft) createNetworkPolicy(step *Step, namespace, name string, spec net
 func includesService(ports []networkPort, svc *service, backend *workload) bool {
 	isIncluded := func(p policycopy.Port) bool { return netpol.IncludesPort(ports, backend.pod, p.Target) }
 	return slices.ContainsFunc(svc.tcpPorts(backend), isIncluded)
-}
-
-// allowTunnelsTo opens port 15008 of a Service's pods to its waypoint, and to the clients that can use one of its ports.
-func (d *draft) allowTunnelsTo(step *Step, svc *service) {
-	first := cmp.Or(svc.backends...)
-	differs := func(w *workload) bool { return !slices.Equal(d.isolating(ingress, w), d.isolating(ingress, first)) }
-	if first != nil && !slices.ContainsFunc(svc.backends[1:], differs) {
-		d.allowTunnelsToPods(step, svc, first, svc.Name, svc.podLabels())
-		return
-	}
-	for _, w := range svc.backends {
-		d.allowTunnelsToPods(step, svc, w, svc.Name+"-"+w.Name, w.ownLabels())
-	}
-}
-
-func (d *draft) allowTunnelsToPods(step *Step, svc *service, server *workload, name string, selector map[string]string) {
-	spec := networkingv1.NetworkPolicySpec{PodSelector: metav1.LabelSelector{MatchLabels: selector}}
-	policies := d.isolating(ingress, server)
-	for _, p := range policies {
-		for _, rule := range p.Spec.Ingress {
-			if !includesService(rule.Ports, svc, server) || netpol.IncludesPort(rule.Ports, server.pod, mesh.HBONEPort) {
-				continue
-			}
-			admits := d.network.PeerTest(p.Namespace, rule.From)
-			clients := filter(d.workloads, func(w *workload) bool { return admits(w.peer()) })
-			hasUnknownClients := len(clients) == 0 && d.endsAmbient(server) && !svc.view.Whole
-			if hasUnknownClients || slices.ContainsFunc(clients, func(w *workload) bool { return d.tunnels(w, server) }) {
-				spec.Ingress = appendNew(spec.Ingress, ingressRule{From: rule.From, Ports: hbonePorts})
-				d.recordTunnels(svc, p, clients)
-			}
-		}
-	}
-	if len(policies) > 0 && d.usesWaypoint(svc) {
-		rule := ingressRule{From: []networkPeer{waypointPods(d.waypointOf(svc))}}
-		if isMeshed(server) {
-			rule.Ports = hbonePorts
-		}
-		spec.Ingress = append(spec.Ingress, rule)
-	}
-	d.createNetworkPolicy(step, svc.Namespace, name+"-hbone", spec)
-}
-
-// allowTunnelsFrom opens port 15008 toward the Services that an egress policy allows, and toward their waypoints.
-// It names the Services' pods, because the tunnel would turn a rule for one port of all pods into a rule for all ports.
-func (d *draft) allowTunnelsFrom(step *Step, p *snapshot.NetworkPolicy, clients []*workload) {
-	usesWaypoints := slices.ContainsFunc(clients, func(w *workload) bool { return d.endsAmbient(w) || w.role == gateway })
-	var peers []networkPeer
-	for _, rule := range p.Spec.Egress {
-		if len(rule.To)+len(rule.Ports) == 0 {
-			return
-		}
-		admits := d.network.PeerTest(p.Namespace, rule.To)
-		for _, svc := range d.services {
-			server := cmp.Or(filter(svc.backends, func(w *workload) bool { return admits(w.peer()) && includesService(rule.Ports, svc, w) })...)
-			if server == nil {
-				continue
-			}
-			if usesWaypoints && d.usesWaypoint(svc) {
-				peers = appendNew(peers, waypointPods(d.waypointOf(svc)))
-			}
-			isTunneled := slices.ContainsFunc(clients, func(w *workload) bool { return d.tunnels(w, server) })
-			if isTunneled && !netpol.IncludesPort(rule.Ports, server.pod, mesh.HBONEPort) {
-				peers = appendNew(peers, podsIn(svc.Namespace, svc.podLabels()))
-				d.recordTunnels(svc, p, clients)
-			}
-		}
-	}
-	if len(peers) > 0 {
-		spec := networkingv1.NetworkPolicySpec{PodSelector: p.Spec.PodSelector, Egress: []egressRule{{To: peers, Ports: hbonePorts}}}
-		d.createNetworkPolicy(step, p.Namespace, p.Name+"-hbone-egress", spec)
-	}
 }
 
 // waypointClients returns the peers that can reach some Service of a waypoint. As in a rule, nil means all peers.
