@@ -77,7 +77,7 @@ type Batch struct {
 	Comments Comments
 }
 
-// Comments maintains the generated comments in files of Sidecars.
+// Comments maintains the generated comments and acknowledgments in files of Sidecars.
 type Comments interface {
 	// Header starts a new file.
 	Header() string
@@ -85,6 +85,8 @@ type Comments interface {
 	CutHeader(text string) (header, rest string)
 	// Refresh updates the comments in the document of a Sidecar.
 	Refresh(text, namespace string) string
+	// Revise updates the generated entries in the value of a Sidecar's mesh-audit/ignore annotation.
+	Revise(annotation string) string
 }
 
 // Refusal explains why a change is not written.

@@ -198,11 +198,11 @@ func (c *comparison) difference() difference {
 	}
 	diff := difference{map[source.ID]map[string]any{}, map[source.ID]map[string]any{}}
 	for v, count := range counts {
-		o := &object{document: source.Document{Text: []byte(v.text)}}
+		o := &object{document: source.Document{ID: v.id, Text: []byte(v.text)}}
 		if count < 0 {
-			diff.before[v.id] = o.value()
+			diff.before[v.id] = c.revised(o)
 		} else if count > 0 {
-			diff.after[v.id] = o.value()
+			diff.after[v.id] = c.revised(o)
 		}
 	}
 	for id, value := range diff.before {
@@ -297,7 +297,7 @@ func (c *comparison) checkEdit(p *placement, diff difference) (id source.ID, pro
 		return id, c.notDeployed(p.methods[0].file)
 	}
 	id = o.document.ID
-	before := o.value()
+	before := c.revised(o)
 	after, isRendered := diff.after[id]
 	if _, isChanged := diff.before[id]; !isChanged {
 		after = before

@@ -27,6 +27,7 @@ type draft struct {
 	added      []*placement
 	patched    []*placement   // get a patch in this kustomization
 	fields     map[string]any // of a kustomization that changes; otherwise nil
+	revised    int            // Sidecars whose acknowledgments change
 	removes    bool           // the file itself is deleted
 
 	content []byte // the result; nil if the file is deleted
@@ -38,6 +39,7 @@ type stage struct {
 	comments    Comments
 	drafts      map[string]*draft
 	failures    failures
+	notes       []string
 	application *newApplication // can be nil
 }
 
@@ -52,6 +54,7 @@ func (pl *placer) newStage(placements []*placement, comments Comments) *stage {
 		}
 	}
 	s.refreshComments()
+	s.reviseAcknowledgments()
 	for _, d := range s.sorted() {
 		s.removeIfEmpty(d)
 		if len(d.patched) > 0 {

@@ -39,6 +39,8 @@ type Edit struct {
 	Objects, Listed int
 	// LogSettings counts the Telemetry resources among the objects.
 	LogSettings int
+	// Revised counts the Sidecars whose generated acknowledgments are removed or narrowed.
+	Revised int
 	// Application is the name of the new Argo CD Application in the file, or "".
 	Application string
 }
@@ -186,7 +188,7 @@ func (s *stage) describeUpdate(u *Update, placements []*placement) {
 			continue
 		}
 		u.drafts = append(u.drafts, d)
-		edit := Edit{Name: d.name, Created: d.raw == nil, Deleted: d.removes}
+		edit := Edit{Name: d.name, Created: d.raw == nil, Deleted: d.removes, Revised: d.revised}
 		isCounted := map[*Change]bool{}
 		for _, p := range d.placements {
 			if isCounted[p.Change] {
@@ -201,6 +203,7 @@ func (s *stage) describeUpdate(u *Update, placements []*placement) {
 		}
 		u.Edits = append(u.Edits, edit)
 	}
+	u.Notes = append(u.Notes, s.notes...)
 	isNoted := map[string]bool{"": true}
 	for _, p := range placements {
 		u.Places[p.Object] = s.placeOf(p)

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	networking "istio.io/api/networking/v1alpha3"
 
+	"github.com/mesh-audit/mesh-audit/internal/analyze/ignore"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/results/xdslist"
@@ -46,6 +47,7 @@ type draft struct {
 	sidecar  sidecar
 	hosts    []Host
 	risks    []Risk
+	silenced []ignore.Entry // the new acknowledgments
 	rejected bool
 	// addOnly keeps the wildcards of the existing Sidecar, because some required hosts are unknown.
 	addOnly bool

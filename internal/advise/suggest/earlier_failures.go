@@ -19,6 +19,8 @@ type earlierFailures struct {
 	ofClient map[*client][]ignore.Entry
 	// denying are the servers that deny plaintext from an unknown client.
 	denying []*mesh.Service
+	// revised has the replacements for the entries of earlier runs. An entry whose failure has ended has none.
+	revised entryRevisions
 }
 
 // findEarlierFailures covers the selected targets. all also has those of the other namespaces.
@@ -35,6 +37,8 @@ func (s *signFinder) findEarlierFailures(all []*target) earlierFailures {
 		}
 	}
 	found.denying = s.findDenyingServers(all)
+	found.revised = s.reviseOwnEntries()
+	s.report.revised = found.revised
 	return found
 }
 
@@ -43,20 +47,25 @@ func (f failure) isOngoing() bool { return f.continues || f.recurs }
 
 // failingDestinations returns ignore.Unknown if a client's traffic without a host keeps failing. If the logs have the failures,
 // it returns one destination for each of their ports, so that the check still reports the addresses on other ports.
-func (s *signFinder) failingDestinations(t *target, c *client) (destinations []string) {
+func (s *signFinder) failingDestinations(t *target, c *client) []string {
 	isFailing := func(o dependency.Observation) bool {
 		return isUnnamedSeries(o) && s.daysOf(t, c).latestFailure(s.dependencies.Coverage().History(o.Record)).isOngoing()
 	}
 	if !slices.ContainsFunc(s.passthrough[c], isFailing) {
 		return nil
 	}
+	if ports := s.failingPorts(c); len(ports) > 0 {
+		return ports
+	}
+	return []string{ignore.Unknown}
+}
+
+// failingPorts returns a destination for each port on which a client's logs show a current failure.
+func (s *signFinder) failingPorts(c *client) (destinations []string) {
 	for _, line := range s.passthrough[c] {
 		if isCurrentFailure(line) && line.Port != 0 {
 			destinations = append(destinations, withPort(ignore.Unknown, line.Port))
 		}
-	}
-	if len(destinations) == 0 {
-		return []string{ignore.Unknown}
 	}
 	slices.Sort(destinations)
 	return slices.Compact(destinations)
@@ -69,9 +78,7 @@ func (s *signFinder) findDenyingServers(all []*target) (services []*mesh.Service
 		if !isFromUnknownClient(&r) {
 			continue
 		}
-		h := s.dependencies.Coverage().History(&r)
-		days := clientDays{observed: timeline.Between(h.Sent.Union(h.Failed).Start(), h.End)}
-		if !days.latestFailure(h).isOngoing() || len(omittingServer(scoped, &r, s.dependencies.Coverage().Use(&r).Hosts)) > 0 {
+		if !s.latestDenial(&r).isOngoing() || len(omittingServer(scoped, &r, s.dependencies.Coverage().Use(&r).Hosts)) > 0 {
 			continue
 		}
 		for _, view := range s.views {
@@ -79,6 +86,12 @@ func (s *signFinder) findDenyingServers(all []*target) (services []*mesh.Service
 		}
 	}
 	return services
+}
+
+func (s *signFinder) latestDenial(r *traffic.Record) failure {
+	h := s.dependencies.Coverage().History(r)
+	days := clientDays{observed: timeline.Between(h.Sent.Union(h.Failed).Start(), h.End)}
+	return days.latestFailure(h)
 }
 
 // acknowledge gives a new Sidecar the entries of its clients from the Sidecars that apply to them today, and those for earlier failures.
@@ -93,6 +106,8 @@ func (d *draft) acknowledge(earlier earlierFailures) {
 			entries = append(entries, canary.entriesOf(canary.clients)...)
 		}
 	}
+	entries = ignore.Parse(earlier.revised.apply(ignore.Append("", entries...)))
+	inherited := len(entries)
 	if !d.addOnly {
 		for _, c := range d.clients {
 			entries = append(entries, earlier.ofClient[c]...)
@@ -108,8 +123,12 @@ func (d *draft) acknowledge(earlier earlierFailures) {
 		isSame := func(other ignore.Entry) bool {
 			return other.Client == e.Client && other.Destination == e.Destination && other.Until.Equal(e.Until)
 		}
-		if !slices.ContainsFunc(entries[:i], isSame) {
-			annotation = ignore.Append(annotation, e)
+		if slices.ContainsFunc(entries[:i], isSame) {
+			continue
+		}
+		annotation = ignore.Append(annotation, e)
+		if i >= inherited {
+			d.silenced = append(d.silenced, e)
 		}
 	}
 	if annotation != "" {

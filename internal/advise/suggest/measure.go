@@ -136,6 +136,7 @@ func (p *proposer) measure(drafts []*draft, applied *result.Audit) []Proposal {
 			proposal.repairs = d.repairs
 			proposal.replaces = d.target.applied.Ref()
 		}
+		proposal.silenced = d.silenced
 		proposal.ManagedBy = p.managerOf(d.target)
 		for _, c := range d.clients {
 			proposal.Proxies += len(c.proxies)
@@ -237,6 +238,11 @@ func (p *proposer) addProposals(available, chosen []Proposal, warnings []string)
 	r.Proposals = append(r.Proposals, chosen...)
 	for _, text := range warnings {
 		r.addWarning(Remark, text)
+	}
+	for i := range chosen {
+		for _, text := range silenceWarnings(&chosen[i]) {
+			r.addWarning(MightOmitHost, text)
+		}
 	}
 	r.Available = p.total(available)
 	r.Selected = p.total(chosen)

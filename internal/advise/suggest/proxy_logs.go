@@ -103,6 +103,7 @@ func (c *loggedClient) addPeriod(start, created time.Time) {
 }
 
 // clientsToLog returns the clients with a Sidecar and passthrough traffic without a host. Those with failures come first.
+// A failing client counts before its first Sidecar too, because the logs limit its acknowledgment to a port.
 func (lc *logCollector) clientsToLog() []*loggedClient {
 	pods := map[dependency.Client][]*snapshot.Pod{}
 	for i := range lc.snap.Pods {
@@ -114,12 +115,14 @@ func (lc *logCollector) clientsToLog() []*loggedClient {
 	passthrough := lc.passthroughByClient(lc.invocation)
 	var failing, others []*loggedClient
 	for _, t := range lc.targets {
-		if !t.isScoped() || lc.Namespace != "" && t.namespace != lc.Namespace {
+		mayGetSidecar := !lc.CheckOnly && !lc.AddOnly
+		if !t.isScoped() && !mayGetSidecar || lc.Namespace != "" && t.namespace != lc.Namespace {
 			continue
 		}
 		for _, c := range t.clients {
 			logged := &loggedClient{client: c}
-			if !logged.addTraffic(passthrough[c]) {
+			isRecent := logged.addTraffic(passthrough[c])
+			if !isRecent || !t.isScoped() && !logged.isFailing {
 				continue
 			}
 			for _, id := range c.ids {

@@ -6,6 +6,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/advise/migration"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/ignore"
 	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
@@ -70,6 +71,7 @@ type Report struct {
 	routed           map[string]bool       // see routedHosts
 	dependencies     *dependency.Index
 	silent           map[string][]string // see recordSilence
+	revised          entryRevisions      // see reviseOwnEntries
 
 	current *audit.Computation
 	applied func() (*audit.Computation, error) // the mesh with the listed proposals
@@ -155,7 +157,8 @@ type Proposal struct {
 	adds     needs      // the missing hosts
 	replaces result.Ref // the Sidecar that omits them
 	sidecar  sidecar
-	earlier  *replaced // see rememberReplaced
+	earlier  *replaced      // see rememberReplaced
+	silenced []ignore.Entry // see draft
 	rank     rank
 	saved    loads
 }

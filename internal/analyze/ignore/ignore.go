@@ -119,3 +119,19 @@ func Append(annotation string, entries ...Entry) string {
 	}
 	return strings.Join(parts, "; ")
 }
+
+var entryWithSeparator = regexp.MustCompile(`[^;\n]+[;\n]?`)
+
+// Remove returns the annotation without an entry in the form that Append writes. All other text stays.
+func Remove(annotation string, e Entry) string {
+	rest := entryWithSeparator.ReplaceAllStringFunc(annotation, func(text string) string {
+		if strings.Trim(text, "; \t\r\n") == Append("", e) {
+			return ""
+		}
+		return text
+	})
+	if rest == annotation {
+		return annotation
+	}
+	return strings.Trim(rest, "; \t\r\n")
+}

@@ -84,3 +84,18 @@ func FuzzAppend(f *testing.F) {
 		}
 	})
 }
+
+func TestRemoveKeepsOtherText(t *testing.T) {
+	const text = "MA3008 shop/web to unknown: old"
+	for annotation, want := range map[string]string{
+		text:                                 "",
+		text + "; MA1003: a":                 "MA1003: a",
+		"MA1003: a; " + text + "; MA1015: b": "MA1003: a; MA1015: b",
+		"MA1003: a\n" + text + "\nMA1015: b": "MA1003: a\nMA1015: b",
+		text + " and still needed;":          text + " and still needed;",
+	} {
+		if got := Remove(annotation, Entry{Client: "shop/web", Destination: Unknown, Reason: "old"}); got != want {
+			t.Errorf("%q: got %q, want %q", annotation, got, want)
+		}
+	}
+}

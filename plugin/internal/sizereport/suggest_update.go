@@ -45,11 +45,14 @@ func printEdit(p *textui.Printer, e delivery.Edit) {
 		p.Text("Added Argo CD Application " + e.Application + ", which deploys the new Sidecars, in " + e.Name + ".")
 	case e.Objects > e.LogSettings:
 		p.Text("Added or changed " + textui.Count(e.Objects-e.LogSettings, "Sidecar", "Sidecars") + " in " + e.Name + ".")
-	case e.Objects+e.Listed > 0:
+	case e.Objects+e.Listed+e.Revised > 0:
 	case e.Created:
 		p.Text("Created " + e.Name + ".")
 	default:
 		p.Text("Updated only comments in " + e.Name + ".")
+	}
+	if e.Revised > 0 {
+		p.Text("Updated the acknowledgments of " + textui.Count(e.Revised, "Sidecar", "Sidecars") + " in " + e.Name + ". Deploy that file.")
 	}
 	if e.LogSettings > 0 {
 		p.Text("Added " + textui.Count(e.LogSettings, "Telemetry resource", "Telemetry resources") + " to " + e.Name + ".")
