@@ -15,7 +15,7 @@ var (
 	migrationJob = "---\napiVersion: batch/v1\nkind: Job\nmetadata: {name: migrate, namespace: shop, annotations: {HOOK}}\n" +
 		"spec: {template: {metadata: {labels: {app: migrate}}, spec: {restartPolicy: Never, containers: [{name: app, image: app, " +
 		"env: [{name: DB_URL, value: " + databaseURL + "}]}]}}}\n"
-	databaseEntry = "---\napiVersion: networking.istio.io/v1\nkind: ServiceEntry\nmetadata: {name: db, namespace: shop, annotations: {HOOK}}\n" +
+	hookEntry = "---\napiVersion: networking.istio.io/v1\nkind: ServiceEntry\nmetadata: {name: db, namespace: shop, annotations: {HOOK}}\n" +
 		"spec: {hosts: [db.vendor.example], resolution: DNS, ports: [{number: 5432, name: tcp, protocol: TCP}]}\n"
 	databaseClient = strings.Replace(meshtest.Workload{Name: "shop/reports"}.String(), "image: app",
 		"image: app, env: [{name: DB_URL, value: "+databaseURL+"}]", 1)
@@ -61,8 +61,8 @@ func hookRepository(t *testing.T, manifests string, usesArgo bool) string {
 // The order of hooks comes from execHook in Helm's pkg/action/hooks.go, and from Argo CD's documentation of sync waves.
 func TestJobSeesItsSiblingHooks(t *testing.T) {
 	const pre = "pre-install,pre-upgrade"
-	job, entry := asHelmHook(migrationJob, pre, "0"), asHelmHook(databaseEntry, pre, "-5")
-	lasting := strings.Replace(databaseEntry, "HOOK", "", 1)
+	job, entry := asHelmHook(migrationJob, pre, "0"), asHelmHook(hookEntry, pre, "-5")
+	lasting := strings.Replace(hookEntry, "HOOK", "", 1)
 	withSettings := strings.Replace(job, "env: [{name: DB_URL, value: "+databaseURL+"}]", "envFrom: [{configMapRef: {name: db}}]", 1) +
 		asHelmHook("---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: db, namespace: shop, annotations: {HOOK}}, "+
 			"data: {DB_URL: "+databaseURL+"}}\n", pre, "-5")
@@ -76,9 +76,9 @@ func TestJobSeesItsSiblingHooks(t *testing.T) {
 	}{
 		"no entry":               {head: job, status: breaks},
 		"earlier entry":          {head: job + entry},
-		"same weight, name":      {head: job + asHelmHook(databaseEntry, pre, "0")},
-		"later entry":            {head: job + asHelmHook(databaseEntry, pre, "5"), status: breaks},
-		"entry of one event":     {head: job + asHelmHook(databaseEntry, "pre-install", "-5"), status: breaks},
+		"same weight, name":      {head: job + asHelmHook(hookEntry, pre, "0")},
+		"later entry":            {head: job + asHelmHook(hookEntry, pre, "5"), status: breaks},
+		"entry of one event":     {head: job + asHelmHook(hookEntry, "pre-install", "-5"), status: breaks},
 		"Job of another event":   {head: job + entry + laterJob, status: breaks},
 		"lasting client":         {head: job + entry + databaseClient, status: breaks},
 		"entry becomes a hook":   {base: job + lasting + databaseClient, head: job + entry + databaseClient, status: breaks},
@@ -89,9 +89,9 @@ func TestJobSeesItsSiblingHooks(t *testing.T) {
 		"address in a ConfigMap": {head: withSettings, status: breaks},
 		"ConfigMap and entry":    {head: withSettings + entry},
 		"Job without a proxy":    {head: withoutProxy + entry},
-		"earlier phase":          {head: generated + asArgoHook(databaseEntry, "PreSync", "9"), usesArgo: true},
-		"later wave":             {head: generated + asArgoHook(databaseEntry, "Sync", "1"), usesArgo: true, status: breaks},
-		"Helm hooks in a sync":   {head: job + asHelmHook(databaseEntry, "pre-install", "0"), usesArgo: true},
+		"earlier phase":          {head: generated + asArgoHook(hookEntry, "PreSync", "9"), usesArgo: true},
+		"later wave":             {head: generated + asArgoHook(hookEntry, "Sync", "1"), usesArgo: true, status: breaks},
+		"Helm hooks in a sync":   {head: job + asHelmHook(hookEntry, "pre-install", "0"), usesArgo: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			base, head := hookRepository(t, c.base, c.usesArgo), hookRepository(t, c.head, c.usesArgo)

@@ -212,7 +212,7 @@ func (d *draft) unadmittedSources(server *workload, widened []tunnel, port int) 
 	source.Principals = []string{"*"}
 	// Unless the port is closed to all pods, only a complete mesh shows every client that a rule allows.
 	if peers, _ := d.ingressPeers(server, ports...); len(peers) > 0 && !server.proxy.View.Whole {
-		source = &security.Source{Namespaces: d.unseenNamespaces(widened, peers)}
+		source = &security.Source{Namespaces: d.excludedNamespaces(widened, peers)}
 		if len(source.Namespaces) == 0 {
 			return nil
 		}
@@ -226,8 +226,8 @@ func (d *draft) unadmittedSources(server *workload, widened []tunnel, port int) 
 	return source
 }
 
-// unseenNamespaces returns the namespaces that tunnels name, that have no workload in the input, and that none of some peers can match.
-func (d *draft) unseenNamespaces(tunnels []tunnel, peers []networkPeer) (names []string) {
+// excludedNamespaces returns the namespaces that tunnels name, and in which none of some peers can match a pod.
+func (d *draft) excludedNamespaces(tunnels []tunnel, peers []networkPeer) (names []string) {
 	for _, t := range tunnels {
 		for _, named := range t.from {
 			if named.NamespaceSelector == nil {
@@ -235,7 +235,7 @@ func (d *draft) unseenNamespaces(tunnels []tunnel, peers []networkPeer) (names [
 			}
 			name := named.NamespaceSelector.MatchLabels[corev1.LabelMetadataName]
 			anyPodThere := netpol.Peer{Pod: &snapshot.Pod{Meta: snapshot.Meta{Namespace: name}, Assumed: true}, Partial: true}
-			if name != "" && len(d.inNamespace[name]) == 0 && !d.network.PeerTest(t.cause.Namespace, peers)(anyPodThere) {
+			if name != "" && !d.network.PeerTest(t.cause.Namespace, peers)(anyPodThere) {
 				names = append(names, name)
 			}
 		}

@@ -2,6 +2,7 @@ package migration
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -18,7 +19,9 @@ func (m manifests) openPorts(t *testing.T, client string) string {
 	var source dataplane.Source
 	source.Namespace, source.Workload, _ = strings.Cut(client, "/")
 	return strings.Trim(fmt.Sprint(filter([]int{7000, 8080, 9090}, func(port int) bool {
-		paths, err := network.Trace(dataplane.Request{Source: source, Scheme: dataplane.TCP, Host: "db.shop.pod", Port: port})
+		paths, err := network.Trace(dataplane.Request{
+			Source: source, Scheme: dataplane.HTTP, Method: "GET", Path: "/", Host: "db.shop.pod", Port: port,
+		})
 		must(t, err)
 		return dataplane.Worst(paths).Outcome.Succeeded()
 	})), "[]")
@@ -69,6 +72,14 @@ func TestEveryRuleKeepsItsClientsAndPorts(t *testing.T) {
 			}
 		})
 	}
+	t.Run("client outside the input", func(t *testing.T) {
+		monitored := strings.Replace(toDB("9090"), peerOf("shop/job"), peerOf("monitoring/prometheus"), 1)
+		_, end := parse(t, twoNamespaces+db+service+monitored).migrate(t, Options{}, nil)
+		maps.Copy(end, parse(t, meshtest.Namespace("monitoring", meshtest.Ambient)+deployment("monitoring/prometheus")))
+		if got := end.openPorts(t, "monitoring/prometheus"); got != "9090" {
+			t.Errorf("Prometheus reaches %q, want only 9090", got)
+		}
+	})
 	t.Run("waypoint", func(t *testing.T) {
 		start := parse(t, twoNamespaces+deployment("shop/job")+db+service+subsets("shop/db")+toDB("7000"))
 		plan, _ := start.migrate(t, Options{}, []request{{"front/web", "GET", "shop/db", "/v2", "db-v2"}, {"shop/job", "GET", "shop/db", "/", ""}})

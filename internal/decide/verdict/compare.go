@@ -90,8 +90,7 @@ func (o Options) compareAsIs(ctx context.Context, base, head *input.Mesh) (_ *re
 	if err != nil {
 		return nil, false, err
 	}
-	isHookJob := o.Sides.Rendering.HookPhase.Running != "" // which often has no proxy
-	if o.Filter != "" && !isHookJob && len(before.Audit.Proxies)+len(after.Audit.Proxies) == 0 {
+	if o.Filter != "" && len(before.Audit.Proxies)+len(after.Audit.Proxies) == 0 {
 		return nil, false, fmt.Errorf("%w in %s or %s matches %s", ErrNoProxy, base.Label, head.Label, o.Filter)
 	}
 	seen := o.Sides.Traffic

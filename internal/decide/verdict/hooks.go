@@ -9,11 +9,11 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/input"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
-	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
-// runHookPhases checks the mesh that remains after a deployment, and then each hook's Job beside the hooks that exist while it runs.
-// It returns the report with the worst result.
+// runHookPhases checks the mesh that remains after a deployment, and then the mesh in which each hook's Job runs.
+// It returns the report with the worst result. Among equal ones, it prefers a report that has a Job.
 func (o Options) runHookPhases(ctx context.Context) (worst *result.Diff, _ error) {
 	jobs := o.Sides.Rendering.HookJobs
 	for _, job := range slices.Concat([]string{""}, jobs) {
@@ -24,50 +24,29 @@ func (o Options) runHookPhases(ctx context.Context) (worst *result.Diff, _ error
 		if err != nil {
 			return nil, err
 		}
-		if job != "" {
-			phase = phase.widened()
-			phase.Select = audit.Selection{Pods: podsOfHookJob(job, phase.Select, base, head)}
-			phase.Filter = "hook " + job
+		if job != "" && !hasHookJob(head, job) {
+			continue
 		}
 		d, err := Run(ctx, base, head, phase)
 		if err != nil {
 			return nil, err
 		}
-		if worst == nil || o.rankOf(d) > o.rankOf(worst) {
+		if worst == nil || slices.Compare(o.rankOf(d), o.rankOf(worst)) >= 0 {
 			worst = d
 		}
 	}
 	return worst, nil
 }
 
-// rankOf orders reports by their results. A passing report ranks higher if it shows accepted failures.
-func (o Options) rankOf(d *result.Diff) int {
-	switch outcome := o.resultOf(d); {
-	case outcome == result.GateFailed:
-		return 3
-	case outcome == result.GateIncomplete:
-		return 2
-	case len(gate.Hosts(d, gate.Blocks(o.Conditions))) > 0:
-		return 1
-	}
-	return 0
+// rankOf orders reports by their results, and then by the hosts with failures, which can be accepted.
+func (o Options) rankOf(d *result.Diff) []int {
+	severity := slices.Index([]result.GateResult{result.GatePassed, result.GateIncomplete, result.GateFailed}, o.resultOf(d))
+	return []int{severity, len(gate.Hosts(d, gate.Blocks(o.Conditions)))}
 }
 
-// podsOfHookJob returns the selected pods of a Job, as "namespace/name".
-func podsOfHookJob(job string, selected audit.Selection, meshes ...*input.Mesh) map[string]bool {
-	pods := map[string]bool{}
-	for _, m := range meshes {
-		if m.Snapshot == nil {
-			continue
-		}
-		for i := range m.Snapshot.Pods {
-			pod := &m.Snapshot.Pods[i]
-			w := inventory.WorkloadOf(pod)
-			isJob := (w.Kind == "Job" || w.Kind == "Pod") && render.IsHookJob(job, w.Name)
-			if isJob && selected.Has(pod.Namespace, pod.Name, "job/"+w.Name) {
-				pods[pod.Namespace+"/"+pod.Name] = true
-			}
-		}
-	}
-	return pods
+func hasHookJob(m *input.Mesh, job string) bool {
+	return m.Snapshot != nil && slices.ContainsFunc(m.Snapshot.Pods, func(pod snapshot.Pod) bool {
+		w := inventory.WorkloadOf(&pod)
+		return (w.Kind == "Job" || w.Kind == "Pod") && render.IsHookJob(job, w.Name)
+	})
 }
