@@ -178,7 +178,9 @@ func TestRightsTakenAway(t *testing.T) {
 					t.Parallel()
 					kubeconfig := grant(t, small, "less-"+strings.ReplaceAll(name, ".", "-"), without(kinds.Rules, group, resource), config.Rules, "")
 					o := audit(t, kubeconfig, "scope", "-o", "json")
-					optional := []string{"networkpolicies", "validatingwebhookconfigurations", "apiservices", "podmonitors", "servicemonitors"}
+					optional := []string{
+						"networkpolicies", "validatingwebhookconfigurations", "apiservices", "podmonitors", "servicemonitors", "scaledobjects",
+					}
 					if slices.Contains(optional, resource) { // the report has a note instead
 						if o.status != 0 || !strings.Contains(o.stdout, asked) {
 							t.Errorf("exit status %d, want 0 and the note %q\n%s", o.status, asked, o.stderr)

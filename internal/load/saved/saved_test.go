@@ -103,6 +103,9 @@ func (f *filler) fill(v reflect.Value, path string) {
 	if strings.HasSuffix(path, ".Istiods.AnalyzedVersion") { // only a comparison with a stored file sets it
 		return
 	}
+	if strings.HasSuffix(path, ".ScalesFromZero") { // only a simulated pod has it
+		return
+	}
 	if strings.HasSuffix(path, ".Moved") { // only a comparison simulates a restart
 		return
 	}
