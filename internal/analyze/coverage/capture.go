@@ -35,7 +35,7 @@ func (c *Comparison) checkCaptureDefaults() {
 }
 
 // checkCaptureRanges reports the edits that depend on whether the mesh-wide ranges contain the real addresses of Services.
-// Those are an edit of the ranges, and a new requirement for mutual TLS if an exclusion might contain the addresses.
+// Those are an edit that stops capturing a range, and a new requirement for mutual TLS if an exclusion might contain the addresses.
 func (c *Comparison) checkCaptureRanges() {
 	checked := map[[2]*mesh.View]bool{}
 	for before, pod := range c.workloadProxies {
@@ -44,18 +44,21 @@ func (c *Comparison) checkCaptureRanges() {
 			continue
 		}
 		checked[[2]*mesh.View{was, view}] = true
+		if !slices.ContainsFunc(view.Services, func(svc *mesh.Service) bool { return view.Synthesized[dataplane.FirstAddress(svc.VIPs)] }) {
+			continue
+		}
 		for _, setting := range snapshot.CaptureDefaults {
 			isAssumed := func(svc *mesh.Service) bool {
 				return dataplane.IgnoresDefaultRanges(view, setting.Annotation, dataplane.FirstAddress(svc.VIPs))
 			}
-			if !slices.ContainsFunc(view.Services, isAssumed) {
-				continue
-			}
 			value := valueOf(setting, view.CaptureDefaults)
+			withValue := map[string]string{}
+			maps.Copy(withValue, was.CaptureDefaults)
+			withValue[setting.Annotation] = value
 			var causes []result.Ref
-			if valueOf(setting, was.CaptureDefaults) != value {
+			if dataplane.MightReleaseServices(was.CaptureDefaults, withValue) {
 				causes = []result.Ref{view.Istiod.Ref()}
-			} else if isExclusion := setting.Standard == ""; isExclusion {
+			} else if isExclusion := setting.Standard == ""; isExclusion && slices.ContainsFunc(view.Services, isAssumed) {
 				causes = c.newlyStrictPolicies()
 			}
 			for _, cause := range causes {

@@ -112,10 +112,13 @@ func (x *Hosts) NamespaceOf(host string) string {
 	return short[strings.LastIndexByte(short, '.')+1:]
 }
 
-// serviceRanges are used inside clusters although they are not private: the shared address space, and GKE's Service range.
-var serviceRanges = []netip.Prefix{netip.MustParsePrefix("100.64.0.0/10"), netip.MustParsePrefix("34.118.224.0/20")}
+// ClusterRanges are the IPv4 ranges that clusters use: the private ones, the shared address space, and GKE's Service range.
+var ClusterRanges = []netip.Prefix{
+	netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("172.16.0.0/12"), netip.MustParsePrefix("192.168.0.0/16"),
+	netip.MustParsePrefix("100.64.0.0/10"), netip.MustParsePrefix("34.118.224.0/20"),
+}
 
 // MightBeInCluster reports whether an address might belong to a Service or a pod.
 func MightBeInCluster(address netip.Addr) bool {
-	return address.IsPrivate() || slices.ContainsFunc(serviceRanges, func(p netip.Prefix) bool { return p.Contains(address) })
+	return address.IsPrivate() || slices.ContainsFunc(ClusterRanges, func(p netip.Prefix) bool { return p.Contains(address) })
 }

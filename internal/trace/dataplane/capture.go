@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
-	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
 )
 
@@ -153,14 +152,9 @@ func IgnoresDefaultRanges(view *mesh.View, annotation string, address netip.Addr
 	case excludeOutboundRanges:
 		return hasAddress(ranges, address) && !hasAddress(ranges, netip.IPv4Unspecified())
 	case includeOutboundRanges:
-		return !hasAddress(ranges, address) && slices.ContainsFunc(splitList(ranges), mightHaveServices)
+		return !hasAddress(ranges, address) && len(serviceRangesOf(ranges)) > 0
 	}
 	return false
-}
-
-func mightHaveServices(cidr string) bool {
-	prefix, err := netip.ParsePrefix(cidr)
-	return err == nil && !prefix.IsSingleIP() && naming.MightBeInCluster(prefix.Addr())
 }
 
 // CapturesInbound applies excludeInboundPorts only if all ports are included.
