@@ -144,6 +144,9 @@ func (c *checker) throughServer(r dataplane.Request, s server) (examples []datap
 		} else if tls {
 			request.Scheme = dataplane.TLS
 		}
+		if !s.Passthrough() {
+			request = c.AsBackendProtocol(request)
+		}
 		examples = append(examples, request)
 	}
 	for _, point := range c.EntryPoints(s.pod) {

@@ -196,3 +196,28 @@ func (n *Network) IntendedService(gateway *Pod) *Service {
 	}
 	return nil
 }
+
+// AsBackendProtocol returns a connection to a gateway's TCP route as an HTTP or gRPC request, if a backend of the route accepts
+// nothing else. The gateway forwards the bytes of such a request. Any other request is returned unchanged.
+func (n *Network) AsBackendProtocol(r Request) Request {
+	if r.Scheme.IsHTTP() {
+		return r
+	}
+	paths, _ := n.Trace(r) // an unknown client has no paths
+	for i := range paths {
+		port := paths[i].BackendPort()
+		if port == nil || !port.Protocol.IsHTTP() || !paths[i].Outcome.Failed() {
+			continue
+		}
+		switch {
+		case r.Scheme == TCP:
+			r.Scheme = SchemeOf(port.Protocol)
+		case SchemeOf(port.Protocol) == GRPC:
+			r.Scheme = GRPCS
+		default:
+			r.Scheme = HTTPS
+		}
+		break
+	}
+	return r
+}

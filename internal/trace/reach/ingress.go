@@ -99,10 +99,29 @@ func (c *Comparison) gatewayDestinations(client *Client) (list []*Destination) {
 				d.avoidNamedHosts(func(host string) bool { return hosts.has[host] })
 				d.client, d.Request.Entry, d.Request.Certificate, d.Request.Subject = client, s.entry, s.certificate, s.subject
 				list = append(list, d)
+				list = append(list, c.inBackendProtocols(d)...)
 			}
 		}
 	}
 	return list
+}
+
+// inBackendProtocols returns a copy of a gateway's TCP destination for each HTTP-based protocol that its backends require.
+func (c *Comparison) inBackendProtocols(d *Destination) (copies []*Destination) {
+	schemes := []dataplane.Scheme{d.Request.Scheme}
+	for side, pod := range d.client.Pods {
+		if pod == nil {
+			continue
+		}
+		scheme := c.Networks[side].AsBackendProtocol(d.client.Request(d.Request, side)).Scheme
+		if !slices.Contains(schemes, scheme) {
+			schemes = append(schemes, scheme)
+			other := *d
+			other.Request.Scheme = scheme
+			copies = append(copies, &other)
+		}
+	}
+	return copies
 }
 
 // chainHosts returns the domains of an HTTP chain, or "*" for a TCP chain that matches any SNI.
