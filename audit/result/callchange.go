@@ -64,7 +64,7 @@ type CallChange struct {
 	IdleCallers int `json:"idleCallers,omitempty"`
 	// True if the request appears in the --traffic data.
 	Seen bool `json:"seen,omitempty"`
-	// True if a client counts as a sender although the --traffic data lacks its request: it names the host, or the data does not cover it.
+	// True if a client counts as a sender although no traffic data has its request: it names the host, or the data does not cover it.
 	Presumed bool    `json:"presumed,omitempty"`
 	Before   Outcome `json:"before"`
 	After    Outcome `json:"after"`

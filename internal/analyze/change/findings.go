@@ -218,7 +218,7 @@ func reportedOutcome(inferred *result.Outcome, traced *reach.Summary) result.Out
 // nearest returns the most convincing client of a request. A smaller distance is more convincing.
 func (c *collector) nearest(v *verdict, call *result.Call) (*reach.Client, int) {
 	const known, neighbor, remote, itself, unnamed = 0, 1, 2, 3, 4
-	if c.isReported && v.category == broken {
+	if c.isReported && (v.category == broken || v.category == passthrough && v.presumed) {
 		if client := c.knownClient(v, call); client != nil {
 			return client, known
 		}

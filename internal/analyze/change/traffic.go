@@ -36,6 +36,7 @@ func (c *classifier) applyEvidence(v *verdict) []*verdict {
 	case v.madeUp:
 		return append(c.knownExceptions(v), v)
 	case c.traffic == nil:
+		v.presumed = c.isDeclaredLoss(v)
 		return []*verdict{v}
 	case len(v.outsiders) > 0:
 		v.observed = true
@@ -55,7 +56,7 @@ func (c *classifier) applyEvidence(v *verdict) []*verdict {
 		used := v.with(slices.Clone(usage.Observed), v.category)
 		used.Clients.AddAll(usage.Declared)
 		used.observed = !usage.Observed.Empty()
-		used.presumed = !usage.Declared.Empty() && c.hasCurrentTraffic()
+		used.presumed = !usage.Declared.Empty() && (c.hasCurrentTraffic() || c.isDeclaredLoss(v))
 		verdicts = append(verdicts, used)
 	}
 	for _, unknown := range usage.Unknown {
@@ -76,6 +77,11 @@ func (c *classifier) applyEvidence(v *verdict) []*verdict {
 		}
 	}
 	return verdicts
+}
+
+// isDeclaredLoss reports new passthrough traffic that loses mutual TLS or a route, and whose host one of its clients names.
+func (c *classifier) isDeclaredLoss(v *verdict) bool {
+	return v.category == passthrough && !c.witnesses.Declared(v.request(), v.Clients).Empty() && !v.request().IsDirect()
 }
 
 // divideBypass makes a bypass of an egress gateway a potential failure for the clients that do not send the request.
