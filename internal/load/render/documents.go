@@ -57,7 +57,7 @@ var (
 // documentsOf returns the documents of one version of a file, which can be missing.
 func (c *Change) documentsOf(file source.Path) []document {
 	name := file.Base()
-	isManifest := IsManifestName(name) && name[0] != '.'
+	isManifest := IsManifestName(name) && name[0] != '.' && !isWorkflow(file)
 	if !isManifest && !isGeneratorName(name) && !isScript(file) && !kustomize.IsFileName(name) {
 		return nil
 	}

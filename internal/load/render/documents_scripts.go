@@ -2,6 +2,7 @@ package render
 
 import (
 	"context"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,6 +21,11 @@ var (
 
 func isScript(file source.Path) bool {
 	return scriptPath.MatchString(file.From(file.Root())) || commandName.MatchString(file.Base())
+}
+
+// isWorkflow reports a GitHub workflow. Unlike the other files in .github, it can deploy routes.
+func isWorkflow(file source.Path) bool {
+	return path.Dir(file.From(file.Root())) == ".github/workflows"
 }
 
 // scriptDocuments returns the routes and policies that a script applies from here-documents or quoted strings.

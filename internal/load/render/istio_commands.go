@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	testCluster     = regexp.MustCompile(`\bkind(-action| +(create|load))|\bk3d\b|\bminikube\b`)
+	testCluster     = regexp.MustCompile(`\bkind(-action| +(create|load))|\bsetup-kind\b|\bk3d\b|\bminikube\b`)
 	istioctlInstall = regexp.MustCompile(`\bistioctl +(?:install|upgrade)\b((?:.*\\\r?\n)*.*)`)
 )
 
