@@ -47,6 +47,7 @@ var rules = []func(*Comparison){
 	(*Comparison).checkUnknownPickers,
 	(*Comparison).checkUnmodeledPools,
 	(*Comparison).checkUntracedRoutes,
+	(*Comparison).checkUnseenGateways,
 	(*Comparison).checkDisabledBackends,
 	(*Comparison).checkExtensionHosts,
 	(*Comparison).checkHeadlessPorts,
