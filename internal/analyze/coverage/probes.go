@@ -33,13 +33,10 @@ func (c *Comparison) checkProbedPorts() {
 }
 
 func (c *Comparison) checkProbedPort(service result.Ref, pod *dataplane.Pod, old, now int) {
-	isProbed := func(port int) bool {
-		return pod.Checks != nil && slices.ContainsFunc(pod.Checks.Probes, func(p snapshot.Probe) bool { return p.Port == port })
-	}
 	isDeclared, declaresOthers := dataplane.DeclaresPort(pod.Pod, now)
 	switch {
-	case now == 0, old == 0, now == old, isDeclared, declaresOthers, isProbed(now):
-	case isProbed(old):
+	case now == 0, old == 0, now == old, isDeclared, declaresOthers, pod.IsProbed(now):
+	case pod.IsProbed(old):
 		c.gaps.Block("probed-port", service,
 			effect.Problem("targetPort changed from %d to %d, but the probes of %s still use port %[1]d.", old, now, workloadName(pod)).
 				Next(declarePort, effect.Wording(fmt.Sprint(now))))

@@ -27,7 +27,7 @@ func Dependencies(ctx context.Context, head *dataplane.Network, before, after *d
 		if ctx.Err() != nil || moved[addressOf(r)] {
 			continue
 		}
-		if f := c.checkDependency(r, after); f != nil {
+		if f := c.checkDependency(r, after, target{base: before.Mesh()}); f != nil {
 			f.Declaration = result.Declaration{Kind: result.NewDependency, Object: r.Source}
 			f.Host = r.Host
 			f.Evidence = []result.KnownClient{r.KnownClient()}
@@ -37,7 +37,7 @@ func Dependencies(ctx context.Context, head *dataplane.Network, before, after *d
 	return failures, ctx.Err()
 }
 
-func (c *checker) checkDependency(r dependency.Record, index *dependency.Index) *Failure {
+func (c *checker) checkDependency(r dependency.Record, index *dependency.Index, t target) *Failure {
 	examples := c.dependencyRequests(r)
 	switch {
 	case len(examples) == 0:
@@ -45,8 +45,8 @@ func (c *checker) checkDependency(r dependency.Record, index *dependency.Index) 
 	case r.Undefined && c.mayBeDefined(r, index):
 		return c.notImported(r, examples[0], index)
 	}
-	f := c.allFail(examples, target{})
-	if f == nil || needsHostName(f, r.Host) || r.Kind == dependency.ConfigMap && c.worksOnAnotherPort(r, index) {
+	f := c.allFail(examples, t)
+	if f == nil || needsHostName(f, r.Host) || r.Kind == dependency.ConfigMap && c.worksOnAnotherPort(r, index, t) {
 		return nil
 	}
 	return f
@@ -72,10 +72,10 @@ func needsHostName(f *Failure, host string) bool {
 
 // worksOnAnotherPort reports whether the client has a working address for the same host. Configuration files often have
 // defaults and profiles that a variable overrides.
-func (c *checker) worksOnAnotherPort(r dependency.Record, index *dependency.Index) bool {
+func (c *checker) worksOnAnotherPort(r dependency.Record, index *dependency.Index, t target) bool {
 	return slices.ContainsFunc(index.Named(), func(other dependency.Record) bool {
 		isAlternative := other.Client == r.Client && other.Host == r.Host && other.Port != r.Port && other.Port != 0 && other.Scheme == r.Scheme
-		return isAlternative && c.allFail(c.dependencyRequests(other), target{}) == nil
+		return isAlternative && c.allFail(c.dependencyRequests(other), t) == nil
 	})
 }
 

@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
@@ -17,6 +19,8 @@ type target struct {
 	accepts func(*dataplane.Request) bool
 	uses    func(*dataplane.Path) bool
 	ingress *dataplane.IngressRule // the first hop; can be nil
+	// base is set for a dependency. A DENY policy that is unchanged from that mesh does not show the intention of the change.
+	base *mesh.Mesh
 }
 
 func (t target) pathsOf(r *dataplane.Request, paths []dataplane.Path) (own []*dataplane.Path) {
@@ -59,7 +63,7 @@ func (c *checker) prove(example dataplane.Request, t target) *Failure {
 			switch {
 			case mayWork(p), p.IsDenied() && (trace.NeedsToken || !variants.complete):
 				return nil
-			case isDeliberate(p):
+			case isDeliberate(p) && !c.isDeniedByUnchangedPolicy(p, t.base):
 				closed = closed || isExample
 			default:
 				open = open || isExample
@@ -105,6 +109,18 @@ func (c *checker) search(r dataplane.Request, ingress *dataplane.IngressRule) *s
 func isDeliberate(p *dataplane.Path) bool {
 	return p.DenyingRule() != "" ||
 		slices.Contains([]dataplane.Reason{dataplane.FaultInjected, dataplane.DirectResponse, dataplane.InvalidToken}, p.Outcome.Reason)
+}
+
+// isDeniedByUnchangedPolicy reports a denial by a DENY policy that is the same in the base, which can be nil.
+func (c *checker) isDeniedByUnchangedPolicy(p *dataplane.Path, base *mesh.Mesh) bool {
+	policies := reach.MatchedPolicies(p.Last())
+	if base == nil || p.DenyingRule() == "" || len(policies) == 0 {
+		return false
+	}
+	key, cluster := inventory.KeyOf(policies[len(policies)-1]), p.Last().Flow.At.Cluster
+	before := snapshot.Find(base.Snapshot.In(cluster).AuthorizationPolicies, key)
+	after := snapshot.Find(c.Mesh.Snapshot.In(cluster).AuthorizationPolicies, key)
+	return before != nil && after != nil && proto.Equal(before.Spec, after.Spec)
 }
 
 // isUnproven reports whether a path that fails might work in the real mesh.

@@ -109,6 +109,9 @@ func (f *filler) fill(v reflect.Value, path string) {
 	if strings.HasSuffix(path, ".Moved") { // only a comparison simulates a restart
 		return
 	}
+	if strings.HasSuffix(path, ".OnlyHelpersListPorts") { // only the check of a new Service's manifests uses it
+		return
+	}
 	switch at := v.Addr().Interface().(type) {
 	case *corev1.ServiceSpec:
 		*at = corev1.ServiceSpec{ClusterIP: fmt.Sprint("10.0.0.", f.n), Ports: []corev1.ServicePort{{Port: 80}}}

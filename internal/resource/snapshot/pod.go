@@ -73,6 +73,9 @@ func (b *Builder) podOf(m *metav1.ObjectMeta, spec *corev1.PodSpec, src result.S
 			p.Ports = b.appendPorts(p.Ports, &spec.InitContainers[i], true)
 		}
 	}
+	if i := slices.IndexFunc(spec.Containers, isApplication); i >= 0 && len(spec.Containers[i].Ports) == 0 {
+		p.OnlyHelpersListPorts = slices.ContainsFunc(p.Ports, func(port ContainerPort) bool { return port.Container != ProxyContainerName })
+	}
 	b.addStartup(&p, m, spec)
 	return p
 }

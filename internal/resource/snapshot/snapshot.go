@@ -388,6 +388,8 @@ type Pod struct {
 	ScalesFromZero bool `json:"-"`
 	// Moved marks a pod of the base whose restart the head simulates. It is not saved.
 	Moved bool `json:"-"`
+	// OnlyHelpersListPorts marks a pod that lists ports, but none for its first application container. It is not saved.
+	OnlyHelpersListPorts bool `json:"-"`
 
 	// ProxyLimits is nil without a proxy, and in a snapshot of format 9 or less.
 	ProxyLimits *ProxyLimits `json:"-"`

@@ -85,6 +85,11 @@ func share[T any](known map[string]*T, key string, value *T) *T {
 	return known[key]
 }
 
+// IsProbed reports whether one of the pod's probes uses a port.
+func (p *Pod) IsProbed(port int) bool {
+	return p.Checks != nil && slices.ContainsFunc(p.Checks.Probes, func(probe Probe) bool { return probe.Port == port })
+}
+
 func isApplication(c corev1.Container) bool { return c.Name != ProxyContainerName }
 
 // proxyUser returns the field that runs a container as the proxy's user or group, or "".

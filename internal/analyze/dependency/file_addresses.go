@@ -6,20 +6,21 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
 
 // browserFiles are the extensions of files that a server only delivers.
 var browserFiles = []string{".html", ".htm", ".js", ".mjs", ".css", ".md", ".txt"}
 
-// NewFileURLs returns the external URLs that the settings in a mounted file have only in the head, and whose hosts no service defines.
-// Named omits them, because a file also has URLs to which the application never connects.
-func NewFileURLs(base, head *Index) (added []Record) {
+// NewFileAddresses returns the external addresses that the settings in a mounted file have only in the head, and whose hosts
+// no service defines. Named omits them, because a file also has addresses to which the application never connects.
+func NewFileAddresses(base, head *Index) (added []Record) {
 	if len(head.mesh.Views) == 0 {
 		return nil
 	}
 	head.visitNamed(func(r Record, a snapshot.Address) {
-		isURLSetting := !a.Weak && a.HostSetting && a.Scheme != ""
-		if !isURLSetting || r.Weak || !isInFile(a, r) || slices.Contains(browserFiles, path.Ext(a.Place)) {
+		isAddressSetting := !a.Weak && a.HostSetting && (a.Scheme != "" || isExternalServer(a))
+		if !isAddressSetting || r.Weak || !isInFile(a, r) || slices.Contains(browserFiles, path.Ext(a.Place)) {
 			return
 		}
 		isExternal := strings.Contains(a.Host, ".") && head.Hosts(head.names.ViewsFor(r.Client.Namespace)[0]).ServiceName(a.Host) == ""
@@ -39,6 +40,13 @@ func NewFileURLs(base, head *Index) (added []Record) {
 		}
 	})
 	return slices.DeleteFunc(added, func(r Record) bool { return known[[2]string{r.Client.Namespace, r.Host}] || base.MayOmit(r) })
+}
+
+// isExternalServer reports whether a host and port without a scheme look like a TCP server outside the cluster.
+// Beside port 80 or 443, a host is usually the application's own public name.
+func isExternalServer(a snapshot.Address) bool {
+	hasServerPort := a.Port != 0 && a.Port != 80 && a.Port != 443 && !slices.Contains(udpPorts, a.Port)
+	return hasServerPort && !dataplane.MayNameService(a.Host, a.Port)
 }
 
 // isInFile reports whether an address is in a ConfigMap's file, as opposed to a key whose value is one address.

@@ -10,12 +10,12 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
 
-// BlockedFileURLs returns a blocking gap for each new external URL in a mounted file that REGISTRY_ONLY blocks.
-// It is no definite failure, because the application might only display the URL.
-func BlockedFileURLs(ctx context.Context, head *dataplane.Network, before, after *dependency.Index,
+// BlockedFileAddresses returns a blocking gap for each new external address in a mounted file that REGISTRY_ONLY blocks.
+// It is no definite failure, because the application might never connect to that address.
+func BlockedFileAddresses(ctx context.Context, head *dataplane.Network, before, after *dependency.Index,
 	selects func(*Failure) bool,
 ) []result.Gap {
-	added := dependency.NewFileURLs(before, after)
+	added := dependency.NewFileAddresses(before, after)
 	if len(added) == 0 {
 		return nil
 	}
@@ -23,14 +23,14 @@ func BlockedFileURLs(ctx context.Context, head *dataplane.Network, before, after
 	c := newChecker(ctx, head, nil)
 	for _, r := range added {
 		r.Port = cmp.Or(r.Port, r.NamedAddress().DefaultPort())
-		f := c.checkDependency(r, after)
+		f := c.checkDependency(r, after, target{})
 		if f == nil || len(f.Paths) == 0 || dataplane.Worst(f.Paths).Outcome.Reason != dataplane.RegistryOnly {
 			continue
 		}
 		f.Declaration = result.Declaration{Kind: result.NewDependency, Object: r.Source}
 		if selects(f) {
 			gaps.Add(effect.Bind(effect.Unknown("file-url-blocked", r.Source,
-				effect.Problem("a file of %s has a new URL for %s, which REGISTRY_ONLY blocks.", r.Client, r.Host).
+				effect.Problem("a file of %s has a new address for %s, which REGISTRY_ONLY blocks.", r.Client, r.Host).
 					Next("Add a ServiceEntry for the host. If the application never connects to it, accept the change."))))
 		}
 	}

@@ -1,0 +1,90 @@
+package declared
+
+import (
+	"context"
+	"slices"
+
+	networking "istio.io/api/networking/v1alpha3"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
+)
+
+// UnlistedTargetPorts returns a blocking gap for each new Service behind a gateway that targets none of the ports that its pods
+// list or probe. It is no definite failure, because an application can listen on other ports.
+func UnlistedTargetPorts(ctx context.Context, base, head *dataplane.Network, selects func(*Failure) bool) []result.Gap {
+	var gaps effect.Gaps
+	for _, svc := range head.Services() {
+		if base.In(svc.Cluster).Service(svc.Namespace, svc.Name) != nil || !missesKnownPorts(head, svc) {
+			continue
+		}
+		isBackend := func(to *networking.Destination) bool { return to.GetHost() == head.Host(svc) }
+		c := newChecker(ctx, head, hostsRoutedTo(head.Mesh, isBackend))
+		for _, r := range c.routes {
+			i := slices.IndexFunc(r.backends, isBackend)
+			if i < 0 || r.gateway == meshGateway || !selects(&Failure{Declaration: result.Declaration{Object: r.object}}) {
+				continue
+			}
+			if port := c.newUnlistedPort(base, r, r.backends[i]); port != 0 {
+				gaps.Add(effect.Bind(effect.Unknown("undeclared-port", svc.Ref(),
+					effect.Problem("this new Service targets port %d, but its containers list only other ports.", port).
+						Next("Correct targetPort. If the application listens on that port, add it to the container's ports."))))
+			}
+		}
+	}
+	return gaps.List
+}
+
+func missesKnownPorts(n *dataplane.Network, svc *dataplane.Service) bool {
+	pods := n.Backends(svc)
+	for _, pod := range pods {
+		for i := range svc.Spec.Ports {
+			port := dataplane.TargetPort(&svc.Spec.Ports[i], pod)
+			isListed, listsOthers := dataplane.DeclaresPort(pod.Pod, port)
+			if isListed || !listsOthers || pod.OnlyHelpersListPorts || pod.IsProbed(port) {
+				return false
+			}
+		}
+	}
+	return len(pods) > 0
+}
+
+func hostsRoutedTo(m *mesh.Mesh, isBackend func(*networking.Destination) bool) map[string]bool {
+	hosts := map[string]bool{}
+	virtualServices(m, func(_ *mesh.View, vs *mesh.VirtualService) {
+		for _, host := range vs.Spec.GetHosts() {
+			hosts[host] = hosts[host] || slices.ContainsFunc(routespec.Destinations(vs.Spec), isBackend)
+		}
+	})
+	return hosts
+}
+
+// newUnlistedPort returns the unlisted container port that a gateway's route reaches through a backend, or 0.
+// It skips a request that already reached a server with known ports, because the comparison of requests decides that one.
+func (c *checker) newUnlistedPort(base *dataplane.Network, r *route, backend *networking.Destination) int {
+	isUnlisted := func(p dataplane.Path) bool {
+		return p.Outcome.Reason == dataplane.UndeclaredPort && leadsTo(&p, backend)
+	}
+	for _, example := range c.gatewayRequests(r) {
+		for _, trace := range c.search(example, nil).traces {
+			i := slices.IndexFunc(trace.Paths[0], isUnlisted)
+			if i >= 0 && !reachesKnownServer(base, trace.Request) {
+				return trace.Paths[0][i].Outcome.ContainerPort
+			}
+		}
+	}
+	return 0
+}
+
+func reachesKnownServer(n *dataplane.Network, r dataplane.Request) bool {
+	paths, err := n.Trace(r)
+	if err != nil { // the gateway is new
+		return false
+	}
+	summary := reach.Summarize(paths)
+	return summary.DeclaredPort+summary.UndeclaredPort+summary.External > 0
+}
