@@ -22,9 +22,10 @@ const (
 //
 // A mistake is a finding that rests on no assumption, and is one of these:
 //   - An error of an added resource. For the edits of other resources, the comparison of requests decides.
+//   - An added security policy whose selector misspells the labels of a workload.
 //   - A policy that stops selecting its pods, while access to them opens.
 //   - A rule or filter that stops applying, because workloads move to ambient mode.
-func MarkMistakes(d *result.Diff) {
+func MarkMistakes(d *result.Diff, head *snapshot.Snapshot) {
 	if len(d.Findings.New) == 0 {
 		return
 	}
@@ -33,7 +34,7 @@ func MarkMistakes(d *result.Diff) {
 	for i := range d.Findings.New {
 		f := &d.Findings.New[i]
 		f.Mistake = isProven(f) && !decided[inventory.KeyOf(f.Object)] &&
-			(e.isBrokenAddition(f) || e.isDisabledPolicy(f) || e.isLostInAmbientMode(f))
+			(e.isBrokenAddition(f) || e.isMistypedPolicy(f, head) || e.isDisabledPolicy(f) || e.isLostInAmbientMode(f))
 	}
 }
 
@@ -122,9 +123,22 @@ func (e edits) decidedOtherwise() map[snapshot.Key]bool {
 
 // isBrokenAddition is false for an unexposed port, because the Gateway's other ports can serve its hosts.
 func (e edits) isBrokenAddition(f *result.Finding) bool {
+	return f.Severity == result.SeverityError && f.Rule != ruleUnexposedPort && e.isAddition(f)
+}
+
+var securityPolicies = []string{"AuthorizationPolicy", "PeerAuthentication", "RequestAuthentication"}
+
+// isMistypedPolicy requires that lint found the intended labels, and that no chart or operator might create the selected pods.
+func (e edits) isMistypedPolicy(f *result.Finding, head *snapshot.Snapshot) bool {
+	isTypo := f.Rule == ruleSelectsNothing && len(f.Fix) > 0 && slices.Contains(securityPolicies, f.Object.Kind)
+	pods := snapshot.Key{Kind: inventory.Workload, Namespace: f.Object.Namespace}
+	return isTypo && e.isAddition(f) && !inventory.OfSnapshot(head).MayBeCreated(pods)
+}
+
+// isAddition reports whether the change adds a finding's resource, and does not just rename it.
+func (e edits) isAddition(f *result.Finding) bool {
 	in := e.byObject[inventory.KeyOf(f.Object)]
-	isAdded := in != nil && in.Base.IsZero()
-	return isAdded && f.Severity == result.SeverityError && f.Rule != ruleUnexposedPort && !e.isRenamed(f)
+	return in != nil && in.Base.IsZero() && !e.isRenamed(f)
 }
 
 // isRenamed reports whether a removed resource had the same finding.

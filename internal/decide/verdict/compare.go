@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -18,6 +19,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 	"github.com/mesh-audit/mesh-audit/internal/load/input"
 	"github.com/mesh-audit/mesh-audit/internal/load/overlay"
+	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
 	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 	"github.com/mesh-audit/mesh-audit/internal/predict/diff"
 	"github.com/mesh-audit/mesh-audit/internal/resource/edits"
@@ -123,6 +125,8 @@ func (o Options) compareAsIs(ctx context.Context, base, head *input.Mesh) (_ *re
 	d.Filter = o.Filter
 	d.Findings = linted.Findings
 	d.Gaps = append(d.Gaps, gate.MemoryGaps(d)...)
+	d.Gaps = append(d.Gaps, istiodMemoryGaps(base.Snapshot, head.Snapshot, after.Audit)...)
+	o.relaxSuspectedMistakes(d)
 	d.Overruns = gate.Overruns(d, o.Conditions)
 	o.applyAccepted(d, head)
 	if d.LargeGrowth == nil && len(d.Overruns) > 0 {
@@ -131,12 +135,28 @@ func (o Options) compareAsIs(ctx context.Context, base, head *input.Mesh) (_ *re
 	return d, dependsOnReadiness, nil
 }
 
+// relaxSuspectedMistakes turns the gaps that only "unreachable" depends on into warnings, if the check lacks that condition.
+func (o Options) relaxSuspectedMistakes(d *result.Diff) {
+	if gate.Blocks(o.Conditions)(&result.CallChange{Fate: result.CallUnreachable, Declaration: &result.Declaration{}}) {
+		return
+	}
+	isSuspicion := func(gap result.Gap) bool {
+		return gap.Code == istiodMemoryCode || gap.Code == placeholder.MisnamedBackendCode
+	}
+	for _, gap := range d.Gaps {
+		if isSuspicion(gap) {
+			d.Warnings = append(d.Warnings, result.Warning{Source: gap.Object.Source, Text: textui.Sentence(effect.MessageOf(gap).Problem)})
+		}
+	}
+	d.Gaps = slices.DeleteFunc(d.Gaps, isSuspicion)
+}
+
 func (o Options) applyAccepted(d *result.Diff, head *input.Mesh) (unused []result.Warning) {
 	files := accept.UpgradeIdleClients(o.Accepted, d, head.Snapshot, o.Sides.Traffic, o.Paths)
 	files = accept.FollowAssumedGateways(files, d, head.Snapshot)
 	unused = accept.Apply(d, accept.UpgradeGateways(files, d, head.Snapshot, o.Paths), o.Paths)
 	gate.SettleOverruns(d, o.Conditions)
-	gate.MarkMistakes(d)
+	gate.MarkMistakes(d, head.Snapshot)
 	return unused
 }
 
