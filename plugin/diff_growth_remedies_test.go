@@ -143,3 +143,21 @@ func TestNextStepMeetsTheBudget(t *testing.T) {
 		expectText(t, strings.Join(strings.Fields(out), " "), next, `exportTo: \["\."\]`)
 	}
 }
+
+// TestRemedyCountsProxiesBelowTheLimit sets a ceiling that only the largest proxy exceeds.
+func TestRemedyCountsProxiesBelowTheLimit(t *testing.T) {
+	mesh := append(teamMesh("none"), teamWorkload("Deployment", "team-2", "admin", 1, "none"),
+		teamService("team-2", "admin", "", "ports: [{name: http, port: 81}, {name: http-debug, port: 82}]"))
+	base := writeMesh(t, mesh)
+	head := writeMesh(t, append(slices.Clone(mesh), banks(2, "")))
+	largest := diffOf(t, base, head, "--fail-on", "size>1GB").Budget.Bytes
+	d := diffOf(t, base, head, "--fail-on", fmt.Sprint("size>", largest-1))
+	if d.ExcessGrowth == nil || d.ExcessGrowth.Proxies != 1 || len(d.ExcessGrowth.Remedies) == 0 {
+		t.Fatalf("got %+v, want one proxy above the limit, and a remedy", d.ExcessGrowth)
+	}
+	saved := d.Head.Mesh.Totals.Bytes - totalBytes(t, append(mesh, banks(2, ", exportTo: [.]")))
+	const outsideOwnNamespace = 6
+	if r := d.ExcessGrowth.Remedies[0]; r.Proxies != outsideOwnNamespace || 100*max(r.SavedBytes-saved, saved-r.SavedBytes) > saved {
+		t.Errorf("got %+v, want %d bytes on %d proxies", r, saved, outsideOwnNamespace)
+	}
+}

@@ -17,6 +17,8 @@ type Diff struct {
 	LargeSaving *SizeChange `json:"largeSaving,omitempty"`
 	// The growth that exceeds a size limit of --fail-on. For each limit, the worst comes first.
 	Overruns []Overrun `json:"overruns,omitempty"`
+	// Set if the change enlarges or adds a proxy, and --fail-on has a size> condition.
+	Budget *Budget `json:"budget,omitempty"`
 	// Set instead of "largeGrowth" if smaller growth of existing proxies exceeds a size limit, and is not accepted.
 	ExcessGrowth *SizeChange `json:"excessGrowth,omitempty"`
 	// The arguments that select the compared proxies, such as "-n shop". It is not set if all proxies were compared.

@@ -22,10 +22,33 @@ type Overrun struct {
 	// True for a gateway that is assumed because the input lacks its pods.
 	AssumedGateway bool   `json:"assumedGateway,omitempty"`
 	Bytes          Growth `json:"bytes"`
+	// For a new workload, the removed workload that it replaces. The base size is then that of the removed workload.
+	Replaces string `json:"replaces,omitempty"`
 	// BytesByInput has the inferred part of the growth that each input causes.
 	BytesByInput map[string]int64 `json:"-"`
-	// AcceptedBytes is the part of the growth that an acceptance file covers.
-	AcceptedBytes int64 `json:"-"`
+	// AcceptedBytes is the part of the growth that acceptance files cover, and Shares has the part of each entry.
+	AcceptedBytes int64           `json:"-"`
+	Shares        []AcceptedShare `json:"-"`
+	// ExcessBytes is what the accepted edits add beyond the accepted amount.
+	ExcessBytes int64 `json:"-"`
 	// Set if the growth is accepted, or if the part that is not accepted meets the limit.
 	Accepted *Acceptance `json:"accepted,omitempty"`
+}
+
+// AcceptedShare is the part of an overrun that one entry of an acceptance file covers.
+type AcceptedShare struct {
+	Acceptance
+	Bytes int64
+}
+
+// Budget compares the largest proxy with a size> condition.
+type Budget struct {
+	Condition string `json:"condition"`
+	Limit     int64  `json:"limit"` // the condition's amount, in bytes
+	// The workload with the largest proxy after the change, as "namespace/name"; not set for an assumed sidecar.
+	Workload string `json:"workload,omitempty"`
+	Bytes    int64  `json:"bytes"` // the configuration size of that proxy
+	// The limit that an acceptance file sets instead, in bytes.
+	AcceptedLimit int64       `json:"acceptedLimit,omitempty"`
+	Accepted      *Acceptance `json:"accepted,omitempty"` // the entry with that limit
 }

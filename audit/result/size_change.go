@@ -27,11 +27,11 @@ type Remedy struct {
 	Title string   `json:"title"`
 	Steps []string `json:"steps"`
 	Risk  string   `json:"risk"`
-	// Number of the proxies with large growth whose configuration shrinks.
+	// Number of proxies whose configuration shrinks.
 	Proxies int `json:"proxies"`
 	// Their mean configuration size without and with the remedy.
 	PerProxy Growth `json:"perProxy"`
-	// The saving, summed over the proxies with large growth.
+	// The saving, summed over all proxies.
 	SavedBytes int64 `json:"savedBytes"`
 	// True if the change would exceed a size limit of --fail-on even with this remedy.
 	ExceedsLimit bool `json:"exceedsLimit,omitempty"`

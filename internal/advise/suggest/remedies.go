@@ -138,8 +138,8 @@ func (f *remedyFinder) verifiedRemedies(candidates []candidate) ([]result.Remedy
 		if err != nil {
 			return nil, err
 		}
-		remedy := f.remedyOf(&c.Note, changed.Audit)
-		if remedy.SavedBytes < f.minSaving {
+		remedy, limitsGrowth := f.remedyOf(&c.Note, changed.Audit)
+		if !limitsGrowth {
 			continue
 		}
 		reason, err := f.checkNote(&c.Note, changed)
@@ -161,9 +161,10 @@ func (f *remedyFinder) verifiedRemedies(candidates []candidate) ([]result.Remedy
 	return list[:min(len(list), maxRemedies)], nil
 }
 
-// remedyOf measures a change that keeps all proxies, on those that grew.
-func (f *remedyFinder) remedyOf(note *Note, changed *result.Audit) result.Remedy {
-	r := result.Remedy{Title: note.Title, Steps: note.Steps, Risk: note.Risk}
+// remedyOf measures a change that keeps all proxies. limitsGrowth reports that it saves enough on those that grew.
+func (f *remedyFinder) remedyOf(note *Note, changed *result.Audit) (r result.Remedy, limitsGrowth bool) {
+	var savedOnGrown int64
+	r = result.Remedy{Title: note.Title, Steps: note.Steps, Risk: note.Risk}
 	before, after := sizesOf(f.current.Audit), sizesOf(changed)
 	savings := map[podID]int64{}
 	totalSaving := f.current.Audit.Mesh.Totals.Bytes - changed.Mesh.Totals.Bytes
@@ -182,7 +183,10 @@ func (f *remedyFinder) remedyOf(note *Note, changed *result.Audit) result.Remedy
 		} else if !p.Idle {
 			totalSaving -= was - is
 		}
-		if !f.grew(p) {
+		if f.grew(p) {
+			savedOnGrown += was - is
+		}
+		if !isNamed || p.Idle {
 			continue
 		}
 		r.SavedBytes += was - is
@@ -198,7 +202,7 @@ func (f *remedyFinder) remedyOf(note *Note, changed *result.Audit) result.Remedy
 	if f.traffic == nil && note.Kind == ExportTo {
 		r.Risk += " Without traffic data, only the clients that the manifests name are known."
 	}
-	return r
+	return r, savedOnGrown >= f.minSaving
 }
 
 // withSavings returns a copy of a comparison in which the head has smaller sizes.
@@ -249,12 +253,12 @@ func (f *remedyFinder) sidecarRemedy() ([]result.Remedy, error) {
 	if err != nil {
 		return nil, err
 	}
-	remedy := f.remedyOf(&Note{
+	remedy, limitsGrowth := f.remedyOf(&Note{
 		Kind: Sidecars, Title: f.sidecarTitle(applied.Audit),
 		Steps: []string{"To generate and verify the imports, run " + suggestWithTraffic + "."},
 		Risk:  "The saving is an upper bound, because a Sidecar must import every host in use.",
 	}, applied.Audit)
-	if remedy.SavedBytes < f.minSaving {
+	if !limitsGrowth {
 		return nil, nil
 	}
 	return []result.Remedy{remedy}, nil

@@ -95,7 +95,9 @@ func Apply(d *result.Diff, files []*File, paths Paths) (unused []result.Warning)
 				"The accepted entry for %s matches no result of this comparison. Correct or remove the entry.", e.name.Text)})
 		}
 	}
-	return append(unused, applyGrowth(d, files)...)
+	applyGrowth(d, files)
+	applyCeilings(d, files)
+	return unused
 }
 
 // reviewedFor returns the entries that can cover a result with these causes.
@@ -141,7 +143,7 @@ func MissingClients(d *result.Diff, files []*File, fails func(*result.CallChange
 				continue
 			}
 			for _, client := range clients {
-				if !slices.ContainsFunc(listed[hostOf(c)], func(pattern string) bool { return matchesClient(pattern, client) }) {
+				if !coversClient(listed[hostOf(c)], c, client) {
 					missing = append(missing, client)
 				}
 			}
@@ -224,8 +226,7 @@ func coverCall(
 			})
 			for _, client := range orAny(clients) {
 				acceptance := cover(matching, func(e *entry) bool {
-					return (e.Allowed == "" || isSameAccess(e.Allowed, allowed[client])) &&
-						slices.ContainsFunc(orAny(e.From), func(pattern string) bool { return matchesClient(pattern, client) })
+					return (e.Allowed == "" || isSameAccess(e.Allowed, allowed[client])) && coversClient(e.From, c, client)
 				})
 				first, complete = cmp.Or(first, acceptance), complete && acceptance != nil
 			}

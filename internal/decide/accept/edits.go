@@ -135,12 +135,20 @@ type review struct {
 }
 
 func (f *File) reviewOf(d *result.Diff) review {
-	r := review{isNeeded: f.needsEdit, inputs: map[string]bool{}}
-	if !r.isNeeded || len(f.Edits) == 0 {
+	if !f.needsEdit {
+		return review{}
+	}
+	return reviewOfEdits(d, f.Edits)
+}
+
+// reviewOfEdits finds the inputs of a comparison that are still the recorded edits.
+func reviewOfEdits(d *result.Diff, edits []Edit) review {
+	r := review{isNeeded: true, inputs: map[string]bool{}}
+	if len(edits) == 0 {
 		return r
 	}
 	stored := map[string][]Edit{}
-	for _, e := range f.Edits {
+	for _, e := range edits {
 		stored[e.Name] = append(stored[e.Name], e)
 	}
 	for id, current := range editsByID(d) {

@@ -24,11 +24,22 @@ import (
 
 const kind = "AcceptedChange"
 
-// The versions of the format. The second adds the keys "edits" and "growth".
+// The versions of the format. The second adds the keys "edits" and "growth". For the third, see File.version.
 const (
 	firstVersion   = "mesh-audit/v1alpha1"
-	currentVersion = "mesh-audit/v1alpha2"
+	secondVersion  = "mesh-audit/v1alpha2"
+	currentVersion = "mesh-audit/v1alpha3"
 )
+
+// version returns the version to write. It is the current one only if the entries need it, because a CI job can run an older release.
+func (f *File) version() string {
+	hasBase := slices.ContainsFunc(f.Growth, func(g Growth) bool { return g.BaseBytes > 0 })
+	hasPotential := slices.ContainsFunc(f.Requests, func(r Request) bool { return slices.Contains(r.From, potentialClients) })
+	if len(f.Ceilings) > 0 || hasBase || hasPotential {
+		return currentVersion
+	}
+	return secondVersion
+}
 
 // File is one accepted change.
 type File struct {
@@ -45,6 +56,8 @@ type File struct {
 	Rejected []Name
 	// Growth covers growth that exceeds a size limit.
 	Growth []Growth
+	// Ceilings cover any growth up to a size.
+	Ceilings []Ceiling
 	// Edits identify the reviewed edits behind the other entries.
 	Edits []Edit
 
@@ -107,6 +120,7 @@ func (f *File) subtract(other *File) {
 	f.Requests, f.Unanalyzed = without(f.Requests, other.Requests), without(f.Unanalyzed, other.Unanalyzed)
 	f.WithoutProxy, f.Rejected = without(f.WithoutProxy, other.WithoutProxy), without(f.Rejected, other.Rejected)
 	f.Growth = without(f.Growth, other.Growth)
+	f.Ceilings = without(f.Ceilings, other.Ceilings)
 }
 
 // Parse reads the text of an AcceptedChange file. An error starts with the file and line.
@@ -175,16 +189,16 @@ func textOf(node *yaml.Node) string {
 }
 
 func (f *File) parse(root *yaml.Node) error {
-	lists := []string{"environments", "inputs", "requests", "unanalyzed", "withoutProxy", "rejected", "growth", "edits"}
+	lists := []string{"environments", "inputs", "requests", "unanalyzed", "withoutProxy", "rejected", "growth", "ceilings", "edits"}
 	fields, err := fieldsOf(root, append([]string{"apiVersion", "kind", "reason"}, lists...)...)
 	if err != nil {
 		return err
 	}
 	line := func(key string) int { return cmp.Or(fields[key], root).Line }
 	version := textOf(fields["apiVersion"])
-	needsCurrentVersion := fields["growth"] != nil || fields["edits"] != nil
+	fitsFirstVersion := fields["growth"] == nil && fields["edits"] == nil
 	switch f.Reason = strings.Join(strings.Fields(textOf(fields["reason"])), " "); {
-	case version != currentVersion && (version != firstVersion || needsCurrentVersion):
+	case version != currentVersion && version != secondVersion && (version != firstVersion || !fitsFirstVersion):
 		return errorAt(line("apiVersion"), "apiVersion must be %s", currentVersion)
 	case textOf(fields["kind"]) != kind:
 		return errorAt(line("kind"), "kind must be %s", kind)
@@ -205,6 +219,9 @@ func (f *File) parse(root *yaml.Node) error {
 			}
 		}
 	}
+	if f.version() == currentVersion && version != currentVersion {
+		return errorAt(line("apiVersion"), "apiVersion must be %s", currentVersion)
+	}
 	if f.Empty() {
 		return errorAt(root.Line, "the file accepts nothing. Add an entry to requests, growth, unanalyzed or withoutProxy")
 	}
@@ -213,7 +230,7 @@ func (f *File) parse(root *yaml.Node) error {
 
 // Empty reports whether the file has no entries.
 func (f *File) Empty() bool {
-	return len(f.Requests)+len(f.Unanalyzed)+len(f.WithoutProxy)+len(f.Rejected)+len(f.Growth) == 0
+	return len(f.Requests)+len(f.Unanalyzed)+len(f.WithoutProxy)+len(f.Rejected)+len(f.Growth)+len(f.Ceilings) == 0
 }
 
 func (f *File) add(key string, item *yaml.Node) error {
@@ -226,6 +243,10 @@ func (f *File) add(key string, item *yaml.Node) error {
 	case key == "growth":
 		g, err := parseGrowth(item)
 		f.Growth = append(f.Growth, g)
+		return err
+	case key == "ceilings":
+		c, err := parseCeiling(item)
+		f.Ceilings = append(f.Ceilings, c)
 		return err
 	case key == "edits":
 		e, err := parseEdit(item)
@@ -264,7 +285,8 @@ var (
 )
 
 func isInvalidClient(name string) bool {
-	return name != "*" && name != result.ExternalClients && name != result.PodsWithoutProxy && !clientPattern.MatchString(name)
+	isGroup := slices.Contains([]string{"*", result.ExternalClients, result.PodsWithoutProxy, potentialClients}, name)
+	return !isGroup && !clientPattern.MatchString(name)
 }
 
 // textsOf returns the items of a list, or a single value. Anything else yields an empty string.

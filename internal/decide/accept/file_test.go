@@ -13,6 +13,8 @@ import (
 
 const currentHeader = "apiVersion: mesh-audit/v1alpha2\nkind: AcceptedChange\nreason: Retired.\n"
 
+const thirdHeader = "apiVersion: mesh-audit/v1alpha3\nkind: AcceptedChange\nreason: Retired.\n"
+
 const header = "apiVersion: mesh-audit/v1alpha1\nkind: AcceptedChange\nreason: Retired.\n"
 
 func TestParseErrors(t *testing.T) {
@@ -44,8 +46,12 @@ func TestParseErrors(t *testing.T) {
 
 func TestParseErrorsOfCurrentVersion(t *testing.T) {
 	for text, want := range map[string]string{
-		header + "growth: [{measure: proxy, bytes: 1}]":                    "a.yaml:1: apiVersion must be mesh-audit/v1alpha2",
-		strings.Replace(header, "alpha1", "alpha3", 1):                     "a.yaml:1: apiVersion must be mesh-audit/v1alpha2",
+		header + "growth: [{measure: proxy, bytes: 1}]":                    "a.yaml:1: apiVersion must be mesh-audit/v1alpha3",
+		strings.Replace(header, "alpha1", "alpha4", 1):                     "a.yaml:1: apiVersion must be mesh-audit/v1alpha3",
+		currentHeader + "ceilings: [{bytes: 1}]":                           "a.yaml:1: apiVersion must be mesh-audit/v1alpha3",
+		thirdHeader + "ceilings:\n- bytes: 1kB":                            "a.yaml:5: bytes must be",
+		thirdHeader + "ceilings: [{bytes: 1, environments: []}]":           "a.yaml:4: environments must be",
+		thirdHeader + "growth: [{measure: total, bytes: 1, baseBytes: 0}]": "a.yaml:4: baseBytes must be",
 		currentHeader + "growth: [{bytes: 1}]":                             "a.yaml:4: measure must be",
 		currentHeader + "growth:\n- measure: total\n  bytes: 1kB":          "a.yaml:6: bytes must be",
 		currentHeader + "growth: [{measure: total, bytes: 1, causes: []}]": "a.yaml:4: causes must be",
@@ -61,9 +67,10 @@ func TestParseErrorsOfCurrentVersion(t *testing.T) {
 func TestGrowthEntryCoversOnlyItsOwnPart(t *testing.T) {
 	for entry, want := range map[string]int64{
 		"measure: proxy, bytes: 1200":                                   1200,
-		"measure: proxy, bytes: 1000":                                   0,
+		"measure: proxy, bytes: 1000":                                   1000,
+		"measure: proxy, bytes: 600}, {measure: proxy, bytes: 500":      1100,
 		"measure: proxy, bytes: 1000, causes: [StatefulSet/data/kafka]": 1000,
-		"measure: proxy, bytes: 900, causes: [StatefulSet/data/kafka]":  0,
+		"measure: proxy, bytes: 900, causes: [StatefulSet/data/kafka]":  900,
 		"measure: proxy, bytes: 1200, causes: [StatefulSet/data/other]": 0,
 		"measure: proxy, bytes: 1200, namespaces: [shop]":               1200,
 		"measure: proxy, bytes: 1200, namespaces: [data]":               0,
@@ -140,7 +147,12 @@ func FuzzParse(f *testing.F) {
 	f.Add(header + "requests:\n- {host: a, port: 80, path: /a, method: GET, from: a/b}\nunanalyzed: [a]\nwithoutProxy: [a/*]")
 	f.Add(header + "environments: [a]\nrequests: [{host: a, only: [/], outcome: b}]\nunanalyzed: [{name: a, message: b}]\nrejected: [a]")
 	f.Add(currentHeader + "growth: [{measure: proxy, bytes: 9, causes: [a], namespaces: b}]\nedits: [{name: a, digests: [0123, 1e5]}]")
+	f.Add(thirdHeader + "ceilings: [{bytes: 9, environments: a}]\ngrowth: [{measure: total, bytes: 1, baseBytes: 2}]")
+	f.Add(thirdHeader + "requests: [{host: a, from: [a/b, (potential clients)]}]")
 	withoutLines := func(file *accept.File) *accept.File {
+		for i := range file.Ceilings {
+			file.Ceilings[i].Line = 0
+		}
 		for i := range file.Growth {
 			file.Growth[i].Line = 0
 		}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -19,9 +18,11 @@ import (
 type Growth struct {
 	Measure result.Measure `yaml:"measure"`
 	Bytes   int64          `yaml:"bytes"` // the most that the causes may add to one proxy, or to the total
+	// BaseBytes is the total without that growth. In a mesh that has become larger, the reviewed edits may add the same percentage.
+	BaseBytes int64 `yaml:"baseBytes,omitempty"`
 	// Causes name the edited resources or settings; see inputName.
 	Causes     []string `yaml:"causes,omitempty,flow"`
-	Namespaces []string `yaml:"namespaces,omitempty,flow"` // of the proxies
+	Namespaces []string `yaml:"namespaces,omitempty,flow"` // of the proxies; see causesIn
 	Line       int      `yaml:"-"`
 }
 
@@ -31,11 +32,11 @@ const tolerancePercent = 1
 var measures = []result.Measure{result.MeasureProxy, result.MeasureNewProxy, result.MeasureTotal, result.MeasureMemory}
 
 func (g Growth) key() string {
-	return fmt.Sprint(g.Measure, g.Bytes, slices.Sorted(slices.Values(g.Causes)), slices.Sorted(slices.Values(g.Namespaces)))
+	return fmt.Sprint(g.Measure, g.Bytes, g.BaseBytes, slices.Sorted(slices.Values(g.Causes)), slices.Sorted(slices.Values(g.Namespaces)))
 }
 
 func parseGrowth(node *yaml.Node) (Growth, error) {
-	fields, err := fieldsOf(node, "measure", "bytes", "causes", "namespaces")
+	fields, err := fieldsOf(node, "measure", "bytes", "baseBytes", "causes", "namespaces")
 	if err != nil {
 		return Growth{}, err
 	}
@@ -43,12 +44,15 @@ func parseGrowth(node *yaml.Node) (Growth, error) {
 		Measure: result.Measure(textOf(fields["measure"])), Causes: textsOf(fields["causes"]), Namespaces: textsOf(fields["namespaces"]),
 		Line: node.Line,
 	}
-	g.Bytes, err = strconv.ParseInt(textOf(fields["bytes"]), 10, 56) // leaves room for the tolerance
+	g.Bytes, err = parseBytes("bytes", cmp.Or(fields["bytes"], node))
+	if err == nil && fields["baseBytes"] != nil {
+		g.BaseBytes, err = parseBytes("baseBytes", fields["baseBytes"])
+	}
 	switch {
 	case !slices.Contains(measures, g.Measure):
 		return g, errorAt(cmp.Or(fields["measure"], node).Line, "measure must be proxy, newProxy, total or memory")
-	case err != nil || g.Bytes <= 0:
-		return g, errorAt(cmp.Or(fields["bytes"], node).Line, "bytes must be a positive number, without a unit")
+	case err != nil:
+		return g, err
 	case slices.Contains(g.Causes, ""):
 		return g, errorAt(fields["causes"].Line, "causes must be a list of resources, such as [StatefulSet/data/kafka]")
 	case slices.Contains(g.Namespaces, ""):
@@ -81,7 +85,10 @@ func growthEntries(d *result.Diff, causes *causeSet) (entries []Growth) {
 			if o.Measure != measure || o.Accepted != nil {
 				continue
 			}
-			g.Bytes = max(g.Bytes, o.Bytes.Delta())
+			g.Bytes = max(g.Bytes, o.Bytes.Delta()-o.AcceptedBytes) // entries add up
+			if measure == result.MeasureTotal {
+				g.BaseBytes = o.Bytes.Head - g.Bytes
+			}
 			namespaces.Insert(namespaceOf(o))
 			ids := bytecause.LargestFirst(o.BytesByInput, 1)
 			causes.add(ids)
@@ -98,67 +105,127 @@ func growthEntries(d *result.Diff, causes *causeSet) (entries []Growth) {
 	return entries
 }
 
-// ownPart returns the part of an overrun that the entry is about, and the IDs of its causes. It omits what other edits add.
-// It returns 0 if the entry is about other growth.
-func (g *Growth) ownPart(o *result.Overrun, names map[string]string) (bytes int64, causes []string) {
-	if o.Measure != g.Measure || len(g.Namespaces) > 0 && !slices.Contains(g.Namespaces, namespaceOf(o)) {
-		return 0, nil
-	}
-	bytes = o.Bytes.Delta()
+// growthEntry is an entry while it is applied.
+type growthEntry struct {
+	Growth
+	acceptance result.Acceptance
+	needsEdit  bool
+	// reviewed has the edits of all files with the entry's measure, because a later entry continues the earlier ones of its causes.
+	reviewed review
+}
+
+// causesIn returns the IDs of the causes of an overrun that the entry covers. ok is false if the entry is about other growth.
+// While the edits are the reviewed ones, another namespace can only come from the target branch, so the entry covers it too.
+func (e *growthEntry) causesIn(o *result.Overrun, names map[string]string) (causes []string, ok bool) {
 	all := bytecause.LargestFirst(o.BytesByInput, 1)
-	for _, id := range all {
-		if len(g.Causes) == 0 || slices.Contains(g.Causes, names[id]) {
-			causes = append(causes, id)
-		} else {
-			bytes -= o.BytesByInput[id]
+	causes = slices.DeleteFunc(slices.Clone(all), func(id string) bool { return len(e.Causes) > 0 && !slices.Contains(e.Causes, names[id]) })
+	switch {
+	case len(causes) == 0 && len(all) > 0, e.needsEdit && !e.reviewed.includes(causes):
+		return nil, false
+	case len(e.Namespaces) > 0 && !slices.Contains(e.Namespaces, namespaceOf(o)):
+		return causes, e.isUnedited(causes)
+	}
+	return causes, true
+}
+
+func (e *growthEntry) isUnedited(causes []string) bool {
+	return len(causes) > 0 && !slices.ContainsFunc(causes, func(id string) bool { return !e.reviewed.inputs[id] })
+}
+
+// allowance returns the bytes that the entry accepts.
+func (e *growthEntry) allowance(o *result.Overrun, causes []string) int64 {
+	if e.BaseBytes == 0 || !e.isUnedited(causes) {
+		return e.Bytes
+	}
+	scale := float64(o.Bytes.Head-partOf(o, causes)) / float64(e.BaseBytes)
+	return int64(float64(e.Bytes) * max(1, scale))
+}
+
+// partOf returns the growth without what other causes add.
+func partOf(o *result.Overrun, causes []string) int64 {
+	bytes := o.Bytes.Delta()
+	for id, added := range o.BytesByInput {
+		if added > 0 && !slices.Contains(causes, id) {
+			bytes -= added
 		}
 	}
-	if len(causes) == 0 && len(all) > 0 {
-		return 0, nil
-	}
-	return bytes, causes
+	return max(bytes, 0)
 }
 
-// describeExcess blames no edit for the size of a new proxy, which depends on the whole mesh.
-func (g *Growth) describeExcess(o *result.Overrun, ownBytes int64) string {
-	if g.Measure == result.MeasureNewProxy {
-		return fmt.Sprintf("This file accepts a new proxy with %s of configuration, but that proxy now receives %s.",
-			textui.Bytes(g.Bytes), textui.Bytes(o.Bytes.Delta()))
-	}
-	return fmt.Sprintf("This file accepts %s of growth, but its edits now add %s.", textui.Bytes(g.Bytes), textui.Bytes(ownBytes))
-}
-
-// applyGrowth marks the overruns that the files cover, at least in part. It returns a warning for each entry that is too small.
-func applyGrowth(d *result.Diff, files []*File) (warnings []result.Warning) {
-	for i := range d.Overruns {
-		d.Overruns[i].Accepted = nil
-		d.Overruns[i].AcceptedBytes = 0
-	}
-	names := inputNames(d)
-	tooSmall := map[*result.Overrun]result.Warning{}
+func entriesByMeasure(d *result.Diff, files []*File) map[result.Measure][]*growthEntry {
+	entries := map[result.Measure][]*growthEntry{}
+	edits := map[result.Measure][]Edit{}
 	for _, f := range files {
-		reviewed := f.reviewOf(d)
 		for _, g := range f.Growth {
-			source := result.Source{File: f.Name, Line: g.Line}
-			for i := range d.Overruns {
-				o := &d.Overruns[i]
-				switch bytes, causes := g.ownPart(o, names); {
-				case bytes <= o.AcceptedBytes || !reviewed.includes(causes):
-				case bytes > g.Bytes+g.Bytes*tolerancePercent/100:
-					tooSmall[o] = result.Warning{Source: source, Text: g.describeExcess(o, bytes)}
-				default:
-					o.AcceptedBytes = bytes
-					o.Accepted = &result.Acceptance{Reason: f.Reason, Source: source}
-				}
-			}
+			acceptance := result.Acceptance{Reason: f.Reason, Source: result.Source{File: f.Name, Line: g.Line}}
+			entries[g.Measure] = append(entries[g.Measure], &growthEntry{Growth: g, acceptance: acceptance, needsEdit: f.needsEdit})
+			edits[g.Measure] = append(edits[g.Measure], f.Edits...)
 		}
 	}
+	for measure, list := range entries {
+		reviewed := reviewOfEdits(d, edits[measure])
+		for _, e := range list {
+			e.reviewed = reviewed
+		}
+	}
+	return entries
+}
+
+// applyGrowth marks the overruns that the files cover, at least in part. The entries for an overrun add up.
+func applyGrowth(d *result.Diff, files []*File) {
+	names := inputNames(d)
+	entries := entriesByMeasure(d, files)
 	for i := range d.Overruns {
-		w, isTooSmall := tooSmall[&d.Overruns[i]]
-		isRepeated := slices.ContainsFunc(warnings, func(earlier result.Warning) bool { return earlier.Source == w.Source })
-		if isTooSmall && d.Overruns[i].Accepted == nil && !isRepeated {
-			warnings = append(warnings, w)
+		o := &d.Overruns[i]
+		o.Accepted = nil
+		o.Shares = nil
+		var covered []string
+		var allowed int64
+		for _, e := range entries[o.Measure] {
+			causes, ok := e.causesIn(o, names)
+			if !ok {
+				continue
+			}
+			bytes := e.allowance(o, causes)
+			allowed += bytes
+			covered = append(covered, causes...)
+			o.Shares = append(o.Shares, result.AcceptedShare{Acceptance: e.acceptance, Bytes: min(bytes, partOf(o, causes))})
+			o.Accepted = cmp.Or(o.Accepted, &e.acceptance)
+		}
+		o.AcceptedBytes = partOf(o, covered)
+		o.ExcessBytes = 0
+		if o.AcceptedBytes > allowed+allowed*tolerancePercent/100 {
+			o.ExcessBytes = o.AcceptedBytes - allowed
+			o.AcceptedBytes = allowed
+		}
+	}
+}
+
+// ExceededGrowth returns a warning for each entry that is too small. Call it after gate.SettleOverruns.
+func ExceededGrowth(d *result.Diff) (warnings []result.Warning) {
+	for i := range d.Overruns {
+		o := &d.Overruns[i]
+		if o.Accepted != nil || o.ExcessBytes == 0 || len(o.Shares) == 0 {
+			continue
+		}
+		source := o.Shares[0].Source
+		if !slices.ContainsFunc(warnings, func(earlier result.Warning) bool { return earlier.Source == source }) {
+			warnings = append(warnings, result.Warning{Source: source, Text: describeExcess(o)})
 		}
 	}
 	return warnings
+}
+
+// describeExcess blames no edit for the size of a new proxy, which depends on the whole mesh.
+func describeExcess(o *result.Overrun) string {
+	accepted := o.AcceptedBytes
+	format := "This file accepts %s of growth, but its edits now add %s."
+	switch {
+	case o.Measure == result.MeasureNewProxy:
+		return fmt.Sprintf("This file accepts a new proxy with %s of configuration, but that proxy now receives %s.",
+			textui.Bytes(o.Bytes.Base+accepted), textui.Bytes(o.Bytes.Head))
+	case len(o.Shares) > 1:
+		format = "This file and others accept %s of growth, but their edits now add %s."
+	}
+	return fmt.Sprintf(format, textui.Bytes(accepted), textui.Bytes(accepted+o.ExcessBytes))
 }

@@ -51,8 +51,8 @@ func Load(ctx context.Context, dir, base, head string, scope Scope) ([]*File, er
 	}
 	var files, merged []*File
 	for name, text := range replaced {
-		if old, err := Parse(name, []byte(text)); err == nil && scope.includes(old) {
-			merged = append(merged, old)
+		if old, err := Parse(name, []byte(text)); err == nil && scope.partOf(old) != nil {
+			merged = append(merged, scope.partOf(old))
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(current)) {
@@ -71,8 +71,9 @@ func Load(ctx context.Context, dir, base, head string, scope Scope) ([]*File, er
 				f.subtract(old)
 			}
 		}
-		if f.shared = scope.HasSiblings && len(f.Environments) != 1; scope.includes(f) {
-			files = append(files, f)
+		f.shared = scope.HasSiblings && len(f.Environments) != 1
+		if part := scope.partOf(f); part != nil {
+			files = append(files, part)
 		}
 	}
 	return files, nil

@@ -19,7 +19,8 @@ func FollowAssumedGateways(files []*File, d *result.Diff, head *snapshot.Snapsho
 	}
 	clients, groups := knownClients(d, head), d.ClientsByGroup()
 	isGone := func(pattern string) bool {
-		return !slices.ContainsFunc(clients, func(client string) bool { return matchesClient(pattern, client) })
+		isClient := slices.ContainsFunc(clients, func(client string) bool { return matchesClient(pattern, client) })
+		return !isClient && pattern != potentialClients
 	}
 	for _, f := range files {
 		copied := *f

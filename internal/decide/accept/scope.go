@@ -22,11 +22,14 @@ type Scope struct {
 	HasSiblings bool
 	// BaseDir has the accepted changes of the base, if the sides are separate checkouts.
 	BaseDir string
+	// UsesSettings reports that the conditions come from the settings. No file raises the ceiling of a flag.
+	UsesSettings bool
 }
 
 // ScopeOf returns the scope of an environment's check.
 func ScopeOf(ctx context.Context, e *settings.Environment) Scope {
 	scope := Scope{Environment: e.Name, HasSiblings: e.HasSiblings, BaseDir: e.BaseAcceptedDir}
+	scope.UsesSettings = e.ConditionSource.File != ""
 	places := input.NewPlaces(ctx)
 	for _, name := range slices.Concat(e.Sides.Filenames, e.Sides.AllKustomizations(), e.Sides.Rendering.Values) {
 		if inside := places.At(result.Source{File: name}).File; inside != "" {

@@ -82,7 +82,7 @@ func entriesFor(d *result.Diff, c *result.CallChange, group result.ClientGroup, 
 				Only: slices.Compact(slices.Sorted(slices.Values(samples[port]))), NewRoutes: routes,
 			}
 			if len(clients) == 1 {
-				r.From = group.Patterns
+				r.From = clientsOfEntry(d, c, group)
 			}
 			if r.Backend == "" && slices.Contains(removals, c.After.Reason) {
 				r.Only = nil
@@ -134,10 +134,11 @@ func (f *File) Marshal() ([]byte, error) {
 		WithoutProxy []any     `yaml:"withoutProxy,omitempty"`
 		Rejected     []any     `yaml:"rejected,omitempty"`
 		Growth       []Growth  `yaml:"growth,omitempty"`
+		Ceilings     []Ceiling `yaml:"ceilings,omitempty"`
 		Edits        []Edit    `yaml:"edits,omitempty"`
 	}{
-		currentVersion, kind, f.Reason, texts(f.Environments), texts(f.Inputs),
-		f.Requests, texts(f.Unanalyzed), texts(f.WithoutProxy), texts(f.Rejected), f.Growth, f.Edits,
+		f.version(), kind, f.Reason, texts(f.Environments), texts(f.Inputs),
+		f.Requests, texts(f.Unanalyzed), texts(f.WithoutProxy), texts(f.Rejected), f.Growth, f.Ceilings, f.Edits,
 	})
 	return []byte(text.String()), errors.Join(err, encoder.Close())
 }

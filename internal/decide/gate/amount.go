@@ -35,7 +35,7 @@ func ParseBytes(text string) (float64, error) {
 	for _, unit := range limitUnits {
 		if strings.HasSuffix(text, unit.suffix) {
 			amount, err := parseAmount(text, unit.suffix)
-			return amount * unit.bytes, err
+			return math.Round(amount * unit.bytes), err // 4.1 * 1e6 is just below a whole number
 		}
 	}
 	return parseAmount(text, "")

@@ -94,19 +94,18 @@ func (l *limit) existingProxies(d *result.Diff) (sizes []result.Overrun) {
 
 // newProxies returns the largest proxy of each new workload. Only a ceiling applies to those.
 func (l *limit) newProxies(d *result.Diff) (sizes []result.Overrun) {
-	positions := map[string]int{}
-	for i := range d.New {
-		added := &d.New[i]
-		if !l.isCeiling || added.Left > 0 || added.AssumedGateway {
-			continue
+	if !l.isCeiling {
+		return nil
+	}
+	workloads := largestOfWorkloads(d.New)
+	predecessor := predecessors(workloads, largestOfWorkloads(d.Gone))
+	for _, added := range workloads {
+		size := result.Overrun{Measure: result.MeasureNewProxy, Workload: added.WorkloadName(), Bytes: result.Growth{Head: added.Bytes.Total}}
+		if removed := predecessor[added]; removed != nil {
+			size.Replaces = removed.WorkloadName()
+			size.Bytes.Base = removed.Bytes.Total
 		}
-		name := added.WorkloadName()
-		if _, isListed := positions[name]; !isListed {
-			positions[name] = len(sizes)
-			sizes = append(sizes, result.Overrun{Measure: result.MeasureNewProxy, Workload: name})
-		}
-		size := &sizes[positions[name]].Bytes
-		size.Head = max(size.Head, added.Bytes.Total)
+		sizes = append(sizes, size)
 	}
 	return sizes
 }
@@ -144,37 +143,57 @@ func (l *limit) match(d *result.Diff) string {
 		}
 	}
 	for _, o := range l.overruns(d) {
-		if open, isKnown := isOpen[keyOf(&o)]; open || !isKnown {
-			return overrunText(&o)
+		open, isKnown := isOpen[keyOf(&o)]
+		if (open || !isKnown) && !l.isBelowAcceptedCeiling(d, o.Bytes) {
+			return l.overrunText(&o)
 		}
 	}
 	return ""
 }
 
-func overrunText(o *result.Overrun) string {
+func (l *limit) overrunText(o *result.Overrun) string {
 	workload := o.Workload
 	if o.AssumedFor != "" {
 		workload = unseen.Sidecars([]string{o.AssumedFor}, 1)
 	}
-	switch o.Measure {
-	case result.MeasureTotal:
-		return "the total configuration that istiod sends " + growthText(o)
-	case result.MeasureMemory:
+	var remarks []string
+	if o.Replaces != "" {
+		remarks = append(remarks, "which replaces "+o.Replaces)
+	}
+	if l.isCeiling && float64(o.Bytes.Base) > l.amount {
+		remarks = append(remarks, "already above the limit")
+	}
+	if len(remarks) > 0 {
+		workload += " (" + strings.Join(remarks, ", ") + ")"
+	}
+	switch {
+	case o.Measure == result.MeasureTotal:
+		return "the total configuration that istiod sends " + l.growthText(o)
+	case o.Measure == result.MeasureMemory:
 		return "the proxy memory of " + workload + " " + memoryGrowthText(o.Bytes)
-	case result.MeasureNewProxy:
-		return "the new proxy of " + workload + " gets " + textui.Bytes(o.Bytes.Head) + " of configuration"
+	case o.Measure == result.MeasureNewProxy && o.Replaces == "":
+		return "the new proxy of " + workload + " gets " + textui.BytesBeside(o.Bytes.Head, int64(l.amount)) + " of configuration"
 	default:
-		return "the configuration of " + workload + " " + growthText(o)
+		return "the configuration of " + workload + " " + l.growthText(o)
 	}
 }
 
 // growthText has no percentage for an assumed proxy, whose size is only a lower bound.
-func growthText(o *result.Overrun) string {
+func (l *limit) growthText(o *result.Overrun) string {
 	delta, size := textui.Bytes(o.Bytes.Delta()), textui.Bytes(o.Bytes.Head)
+	percent := fmt.Sprintf("%.1f", o.Bytes.Percent())
+	switch {
+	case l.isCeiling:
+		size = textui.BytesBeside(o.Bytes.Head, int64(l.amount))
+	case l.isPercent:
+		percent = textui.DecimalBeside(o.Bytes.Percent(), l.amount)
+	default:
+		delta = textui.BytesBeside(o.Bytes.Delta(), int64(l.amount))
+	}
 	if o.AssumedFor != "" || o.AssumedGateway || o.Bytes.Base == 0 {
 		return fmt.Sprintf("grows by %s to %s", delta, size)
 	}
-	return fmt.Sprintf("grows by %s (%+.1f%%) to %s", delta, o.Bytes.Percent(), size)
+	return fmt.Sprintf("grows by %s (+%s%%) to %s", delta, percent, size)
 }
 
 // memoryGrowthText gives the difference if rounding would hide it.

@@ -26,12 +26,17 @@ func Overruns(d *result.Diff, conditions []Condition) (overruns []result.Overrun
 }
 
 // SettleOverruns withdraws the acceptance of an overrun if the growth that no file covers exceeds the limit by itself.
+// Below an accepted ceiling, it accepts any growth.
 func SettleOverruns(d *result.Diff, conditions []Condition) {
 	for _, c := range conditions {
 		for i := range d.Overruns {
 			o := &d.Overruns[i]
 			remaining := result.Growth{Base: o.Bytes.Base + o.AcceptedBytes, Head: o.Bytes.Head}
-			if o.Condition == c.text && c.limit.isExceededBy(remaining) {
+			switch {
+			case o.Condition != c.text:
+			case c.limit.isBelowAcceptedCeiling(d, o.Bytes):
+				o.Accepted = d.Budget.Accepted
+			case c.limit.isExceededBy(remaining):
 				o.Accepted = nil
 			}
 		}

@@ -61,6 +61,10 @@ func (r runner) readAndAnalyze(ctx context.Context, e *settings.Environment, c *
 	if c.HasDefaultConditions {
 		e.FailOn = []string{gate.DefaultConditions}
 	}
+	if r.Reason != "" {
+		e.FailOn = withBaseCeiling(e)
+	}
+	c.conditionSource = e.ConditionSource
 	o, err := r.optionsFor(ctx, e)
 	if err != nil {
 		return nil, err

@@ -128,6 +128,7 @@ func (o Options) compareAsIs(ctx context.Context, base, head *input.Mesh) (_ *re
 	d.Gaps = append(d.Gaps, istiodMemoryGaps(base.Snapshot, head.Snapshot, after.Audit)...)
 	o.relaxSuspectedMistakes(d)
 	d.Overruns = gate.Overruns(d, o.Conditions)
+	d.Budget = gate.BudgetOf(d, after.Audit, o.Conditions)
 	o.applyAccepted(d, head)
 	if d.LargeGrowth == nil && len(d.Overruns) > 0 {
 		d.ExcessGrowth = diff.GrowthOf(d, after.Audit, gate.InOpenOverrun(d))
@@ -157,7 +158,7 @@ func (o Options) applyAccepted(d *result.Diff, head *input.Mesh) (unused []resul
 	unused = accept.Apply(d, accept.UpgradeGateways(files, d, head.Snapshot, o.Paths), o.Paths)
 	gate.SettleOverruns(d, o.Conditions)
 	gate.MarkMistakes(d, head.Snapshot)
-	return unused
+	return append(unused, accept.ExceededGrowth(d)...)
 }
 
 func (o Options) showStage(stage string, done, total int) {

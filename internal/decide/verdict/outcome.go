@@ -53,6 +53,8 @@ type Check struct {
 	acceptances []*accept.File
 	paths       accept.Paths
 
+	conditionSource settings.ConditionSource
+
 	parts     settings.Parts
 	unused    []render.UnusedFile
 	hasUnused bool // both sides were read, so unused is known even without a report
@@ -161,7 +163,7 @@ func unreadReport(environment string, err error) *result.Diff {
 }
 
 // worstFirst returns the worst of several environments' reports, with the others attached. Among equals, large growth
-// leads, and then the first one.
+// leads, then the least room in the budget, and then the first one.
 func worstFirst(reports []*result.Diff) *result.Diff {
 	rank := func(d *result.Diff) int {
 		order := []result.GateResult{result.GateFailed, result.GateIncomplete, result.GatePassed}
@@ -176,8 +178,14 @@ func worstFirst(reports []*result.Diff) *result.Diff {
 		}
 		return d.LargeGrowth.Bytes.Percent()
 	}
+	usedBudget := func(d *result.Diff) float64 {
+		if d.Budget == nil {
+			return 0
+		}
+		return float64(d.Budget.Bytes) / float64(max(d.Budget.Limit, d.Budget.AcceptedLimit, 1))
+	}
 	reports = slices.SortedStableFunc(slices.Values(reports), func(a, b *result.Diff) int {
-		return cmp.Or(rank(a)-rank(b), cmp.Compare(growth(b), growth(a)))
+		return cmp.Or(rank(a)-rank(b), cmp.Compare(growth(b), growth(a)), cmp.Compare(usedBudget(b), usedBudget(a)))
 	})
 	worst := *reports[0]
 	worst.OtherEnvironments = reports[1:]

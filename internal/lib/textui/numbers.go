@@ -1,8 +1,12 @@
 package textui
 
 import (
+	"cmp"
 	"fmt"
+	"math"
+	"slices"
 	"strconv"
+	"strings"
 )
 
 // Bytes formats a configuration size in units of 1000, as istiod's metrics count.
@@ -50,4 +54,25 @@ func Memory(n int64) string {
 		return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30))
 	}
 	return fmt.Sprintf("%.1f TiB", float64(n)/(1<<40))
+}
+
+// BytesBeside is like Bytes, but has enough digits to show whether the size is below, at or above a limit.
+func BytesBeside(n, limit int64) string {
+	_, unit, _ := strings.Cut(Bytes(n), " ")
+	scale := math.Pow10(3 * slices.Index([]string{"B", "kB", "MB", "GB", "TB"}, unit))
+	if scale == 1 {
+		return Bytes(n)
+	}
+	return DecimalBeside(float64(n)/scale, float64(limit)/scale) + " " + unit
+}
+
+// DecimalBeside formats a number with one decimal, or with as many as show how it compares with a limit.
+func DecimalBeside(value, limit float64) string {
+	for decimals := 1; ; decimals++ {
+		text := strconv.FormatFloat(value, 'f', decimals, 64)
+		shown, _ := strconv.ParseFloat(text, 64)
+		if cmp.Compare(shown, limit) == cmp.Compare(value, limit) {
+			return text
+		}
+	}
 }
