@@ -23,7 +23,7 @@ func (c *comparison) conditionSource(environment string, typed map[string]bool) 
 		return ConditionSource{}
 	}
 	source := ConditionSource{File: c.Check.Name, Environment: environment, Base: c.Base.values[failOnKey]}
-	if c.fromBase {
+	if c.fromBase || c.Head.checkout != "" {
 		source.File = c.Head.Name
 	}
 	return source
