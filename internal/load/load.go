@@ -76,6 +76,8 @@ type Object struct {
 	NoNamespace bool
 	// ManagedBy is the GitOps resource or Helm release from which the object was rendered, or nil.
 	ManagedBy *result.Ref
+	// DerivedFrom is the Istio installation from whose settings package install derived the object, or nil.
+	DerivedFrom *result.Ref
 	// Provenance is set for the objects that package complete generates.
 	Provenance *snapshot.Provenance
 }

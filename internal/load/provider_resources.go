@@ -31,23 +31,19 @@ func (t *parsedText) findProviderResources(d document) {
 		delete(content, "apiVersion")
 		doc.Namespace = cmp.Or(doc.Namespace, t.namespace)
 		t.providerResources = append(t.providerResources, render.Unanalyzed{
-			Object: doc.Ref(), Digest: source.Digest(doc.ID, content), Scope: render.AffectsGateways, OnlyExisting: true,
+			Object: doc.Ref(), Digest: source.Digest(doc.ID, content), Scope: render.AffectsGateways, OnlyExisting: true, EditMatters: true,
 			Reason: effect.Problem("it configures a load balancer or ingress controller in a gateway's namespace.").
 				Next("Check that clients can still reach the gateway."),
 		})
 	}
 }
 
-// usedProviderResources returns each such resource once for every Service or Ingress that names it.
-func (p *parser) usedProviderResources() (used []render.Unanalyzed) {
-	var all []render.Unanalyzed
-	for _, t := range p.parsed {
-		all = append(all, t.providerResources...)
-	}
+// UsedProviderResources returns each such resource once for every Service or Ingress that names it.
+func UsedProviderResources(all []render.Unanalyzed, objects []Object) (used []render.Unanalyzed) {
 	if len(all) == 0 {
 		return nil
 	}
-	for _, o := range p.result.Objects {
+	for _, o := range objects {
 		id := idOf(o)
 		user, hasMetadata := o.Obj.(metav1.Object)
 		if !hasMetadata || id.Kind != "Service" && id.Kind != "Ingress" {

@@ -33,10 +33,12 @@ func (t *parsedText) noteRouteOwner(doc source.Document) {
 		Digest: source.Digest(doc.ID, o.Spec.Ref), OnlyExisting: true, Subject: "this resource",
 		Reason: effect.Problem("its controller creates routes, so requests to its hosts might fail."),
 	}
-	t.unanalyzed = append(t.unanalyzed, part)
 	const private = "cluster-local"
-	if labels := o.Metadata.Labels; labels["networking.knative.dev/visibility"] != private &&
-		labels["networking.kserve.io/visibility"] != private {
+	labels := o.Metadata.Labels
+	isPublic := labels["networking.knative.dev/visibility"] != private && labels["networking.kserve.io/visibility"] != private
+	part.EditMatters = !isPublic || o.Spec.Ref.Name != ""
+	t.unanalyzed = append(t.unanalyzed, part)
+	if isPublic {
 		part.Digest, part.Subject = source.Digest(doc.ID, "public"), "the public route of this resource"
 		t.unanalyzed = append(t.unanalyzed, part)
 	}

@@ -189,7 +189,10 @@ func trafficDigest(o Object) string {
 func (p *parser) summarize(summary *render.Summary) {
 	summary.Definitions = map[source.ID][]render.Definition{}
 	first := map[source.ID]Object{}
-	summary.Unanalyzed = append(summary.Unanalyzed, p.usedProviderResources()...)
+	for _, t := range p.parsed {
+		summary.ProviderResources = append(summary.ProviderResources, t.providerResources...)
+	}
+	summary.Unanalyzed = append(summary.Unanalyzed, UsedProviderResources(summary.ProviderResources, p.result.Objects)...)
 	for _, t := range p.parsed {
 		summary.Unanalyzed = append(summary.Unanalyzed, t.unanalyzed...)
 		summary.IgnoredFields = append(summary.IgnoredFields, t.ignoredFields...)

@@ -16,23 +16,23 @@ import (
 
 // attributePatches points resources to the edited kustomization or patch that changes or removes them.
 // It runs after the placeholders are added, because they depend on the file that defines a resource.
-func (c *comparison) attributePatches(ctx context.Context) {
-	c.attributeGenerated(ctx)
-	if head := c.headRead.summary(); head != nil && c.baseRead.manifests() {
-		attribute(c.baseRead.files, head.Patched)
-		attribute(c.headRead.files, head.Patched)
+func (c *comparison) attributePatches(ctx context.Context, a, b *reading) {
+	c.attributeGenerated(ctx, a, b)
+	if head := c.headRead.summary(); head != nil {
+		attribute(a.files, head.Patched)
+		attribute(b.files, head.Patched)
 	}
 }
 
 // attributeGenerated points the resources of --render to their templates, because the output is not saved in a file.
-func (c *comparison) attributeGenerated(ctx context.Context) {
+func (c *comparison) attributeGenerated(ctx context.Context, a, b *reading) {
 	if c.Rendering.Generator.Command == "" || c.baseRead.summary() == nil || c.headRead.summary() == nil {
 		return
 	}
 	if c.baseRead.tree != nil && c.headRead.tree != nil {
 		c.Rendering.GeneratorEdits = c.repo.Changed(ctx, c.baseRead.revision, c.headRead.revision)
 	}
-	for _, r := range []*reading{c.baseRead, c.headRead} {
+	for _, r := range []*reading{a, b} {
 		templates := r.summary().GeneratedFrom()
 		for i := range r.files.Objects {
 			o := &r.files.Objects[i]

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/overlay"
@@ -16,43 +17,46 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
-// deletions are the objects of --delete and --prune.
+// deletions are the objects of --delete and --prune. With an error, it still returns those that it found.
 func (c *comparison) deletions(base *snapshot.Snapshot, files *load.Result) ([]snapshot.Key, error) {
-	given := map[snapshot.Key]bool{}
-	for _, k := range overlay.KeysOf(files) {
-		given[k] = true
+	out, err := c.namedDeletions(base, files)
+	if c.Prune != nil {
+		out = append(out, c.prunedFrom(base, sets.New(overlay.KeysOf(files)...))...)
 	}
-	var out []snapshot.Key
-	if len(c.Delete) > 0 {
-		all := append(overlay.Keys(base, func(*snapshot.Meta) bool { return true }), overlay.Owners(base)...)
-		for _, text := range c.Delete {
-			text, cluster, qualified := strings.Cut(text, "@")
-			if qualified && cluster != mesh.LocalCluster(base) {
-				continue // see deleteInRemotes
-			}
-			k, err := findKey(all, text, c.Namespace)
-			if err != nil && !qualified && len(c.Remotes)+len(c.HeadRemotes)+len(base.Remotes) > 0 {
-				return nil, fmt.Errorf("%w. For a resource in a remote cluster, append @CLUSTER", err)
-			} else if err != nil {
-				return nil, err
-			}
-			if given[k] {
-				return nil, misuse("--delete %s: cannot delete a resource that the -f or -k manifests also define", text)
-			}
+	return out, err
+}
+
+// namedDeletions returns the objects of --delete, and the error for the first value that names none.
+func (c *comparison) namedDeletions(base *snapshot.Snapshot, files *load.Result) (out []snapshot.Key, failure error) {
+	if len(c.Delete) == 0 {
+		return nil, nil
+	}
+	given := sets.New(overlay.KeysOf(files)...)
+	all := append(overlay.Keys(base, func(*snapshot.Meta) bool { return true }), overlay.Owners(base)...)
+	for _, text := range c.Delete {
+		text, cluster, qualified := strings.Cut(text, "@")
+		if qualified && cluster != mesh.LocalCluster(base) {
+			continue // see deleteInRemotes
+		}
+		k, err := findKey(all, text, c.Namespace)
+		switch {
+		case err != nil && !qualified && len(c.Remotes)+len(c.HeadRemotes)+len(base.Remotes) > 0:
+			err = fmt.Errorf("%w. For a resource in a remote cluster, append @CLUSTER", err)
+		case given.Has(k):
+			err = misuse("--delete %s: cannot delete a resource that the -f or -k manifests also define", text)
+		case err == nil:
 			out = append(out, k)
 		}
+		failure = cmp.Or(failure, err)
 	}
-	if c.Prune != nil {
-		out = append(out, c.prunedFrom(base, given)...)
-	}
-	return out, nil
+	return out, failure
 }
 
 // prunedFrom are the objects of base that have the labels of --prune and are not
 // given, where kubectl apply --prune looks for them: in the namespaces that the
 // files name, and among the cluster-scoped ones unless -n is given
 // (kubectl pkg/cmd/apply/prune.go).
-func (c *comparison) prunedFrom(base *snapshot.Snapshot, given map[snapshot.Key]bool) []snapshot.Key {
+func (c *comparison) prunedFrom(base *snapshot.Snapshot, given sets.Set[snapshot.Key]) []snapshot.Key {
 	only := c.Namespace
 	visited := map[string]bool{"": only == ""}
 	for k := range given {
@@ -62,7 +66,7 @@ func (c *comparison) prunedFrom(base *snapshot.Snapshot, given map[snapshot.Key]
 	}
 	return slices.DeleteFunc(overlay.Keys(base, func(m *snapshot.Meta) bool {
 		return visited[m.Namespace] && c.Prune.Matches(labels.Set(m.Labels))
-	}), func(k snapshot.Key) bool { return given[k] })
+	}), func(k snapshot.Key) bool { return given.Has(k) })
 }
 
 // findKey finds the object that KIND/NAMESPACE/NAME, or KIND/NAME of a cluster-

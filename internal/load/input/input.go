@@ -14,7 +14,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/demo"
 	"github.com/mesh-audit/mesh-audit/internal/load/install"
 	"github.com/mesh-audit/mesh-audit/internal/load/overlay"
-	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
@@ -176,17 +175,12 @@ func (o *Options) completed(ctx context.Context, overrides snapshot.Overrides) (
 	if err != nil {
 		return nil, inject, nil, err
 	}
-	from := o.originOf(read)
-	whole, err := o.wholeMesh(ctx, read, overrides)
-	if err != nil {
+	r := &reading{files: read}
+	if err := o.assumeAlone(ctx, r, overrides); err != nil {
 		return nil, inject, nil, err
 	}
-	backends := placeholder.Add(whole)
-	if from != nil {
-		from.backends = backends
-	}
 	complete.Apply(read, complete.Options{Overrides: overrides, Inject: inject, ControlPlane: o.primaryFor(read, 0)})
-	return read, inject, from, nil
+	return read, inject, r.origin, nil
 }
 
 // manifests reads the files. That there is nothing in them for istiod is an error.

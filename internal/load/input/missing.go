@@ -32,12 +32,12 @@ func (o *Options) wholeMesh(ctx context.Context, files *load.Result, overrides s
 }
 
 // assumeInPair adds the same placeholders to two revisions.
-func (c *comparison) assumeInPair(ctx context.Context) error {
-	base, err := c.wholeMesh(ctx, c.baseRead.files, c.forBase)
+func (c *comparison) assumeInPair(ctx context.Context, a, b *reading) error {
+	base, err := c.wholeMesh(ctx, a.files, c.forBase)
 	if err != nil {
 		return err
 	}
-	head, err := c.wholeMesh(ctx, c.headRead.files, c.forHead)
+	head, err := c.wholeMesh(ctx, b.files, c.forHead)
 	if err != nil {
 		return err
 	}
@@ -78,25 +78,16 @@ func (c *comparison) observed() (out []placeholder.Observed) {
 	return out
 }
 
-// assumeInSide adds placeholders to manifests that are not compared with other manifests directly.
-func (c *comparison) assumeInSide(ctx context.Context, r *reading, overrides snapshot.Overrides) error {
-	in, err := c.wholeMesh(ctx, r.files, overrides)
-	switch {
-	case err != nil:
+// assumeAlone adds placeholders to manifests that are not compared with other manifests, and records their origin.
+func (o *Options) assumeAlone(ctx context.Context, r *reading, overrides snapshot.Overrides) error {
+	r.origin = o.originOf(r.files)
+	whole, err := o.wholeMesh(ctx, r.files, overrides)
+	if err != nil {
 		return err
-	case c.On != "":
-		in.Overlay = c.baseRead.files
-		if c.headRead != nil { // a preview has none
-			in.Change = c.headRead.files
-		}
-		placeholder.AddToBase(in)
-	case c.headRead == nil:
-		if c.overlaid != nil {
-			in.Change = c.overlaid.files
-		}
-		placeholder.AddToBase(in)
-	default: // the other side may have been saved from the same manifests
-		placeholder.Add(in)
+	}
+	backends := placeholder.Add(whole)
+	if r.origin != nil {
+		r.origin.backends = backends
 	}
 	return nil
 }

@@ -23,6 +23,15 @@ func (c *comparison) preview(ctx context.Context) (base, head *Mesh, err error) 
 		}
 		layers = []*reading{rest, c.baseRead}
 	}
+	nothing := &reading{label: c.changeLabel(), files: &load.Result{}}
+	if all := layers[0]; all.canMerge() {
+		if c.On != "" {
+			mesh := all.files.Snapshot()
+			c.placeAsDeployed(mesh, files)
+			all = &reading{label: c.baseRead.label + " on " + all.label, files: overlay.Merge(all.files, mesh, files, overlay.Options{})}
+		}
+		return c.merged(ctx, all, nil, nothing, [2]string{all.label, nothing.label + " on " + all.label})
+	}
 	c.assumeAmbientProfile(layers...)
 	if c.inject, err = c.injection(layers); err != nil {
 		return nil, nil, err
@@ -35,7 +44,6 @@ func (c *comparison) preview(ctx context.Context) (base, head *Mesh, err error) 
 		checkOverlay(files, files, overrides, base.Snapshot)
 		base = c.lay(base, c.baseRead, overlay.Options{Overrides: overrides, Delete: prunedSince(layers[0], files)})
 	}
-	nothing := &reading{label: c.changeLabel(), files: &load.Result{}}
 	gone, err := c.deletions(base.Snapshot, nothing.files)
 	if err != nil {
 		return nil, nil, err

@@ -157,7 +157,7 @@ func (c *comparison) readPath(ctx context.Context, name string) (*reading, error
 	if report := reportAmong(files); report != "" {
 		return nil, fmt.Errorf("%s: a %s cannot be read from a pipe. Save it to a file", name, report)
 	}
-	if nothingIn(files) {
+	if c.isEmpty(files) {
 		if hint := from.hint(name); hint != nil || len(files.Missing) == 0 {
 			return nil, withHint("no mesh resources found in "+name, hint)
 		}
@@ -201,11 +201,19 @@ func (c *comparison) checkNames() error {
 	}
 	// With --on, flags such as --delete can describe the whole change.
 	namesFiles := c.Base != "" || c.Head != "" || c.Files()
-	if namesFiles && base.manifests() && head.manifests() && nothingIn(base.files) && nothingIn(head.files) &&
+	if namesFiles && base.manifests() && head.manifests() && c.isEmpty(base.files) && c.isEmpty(head.files) &&
 		len(head.summary().IgnoredAdditions(base.summary())) == 0 { // their gaps explain why nothing was found
 		return fmt.Errorf("no mesh resources found in %s or %s", base.label, head.label)
 	}
 	return nil
+}
+
+// isEmpty reports whether files have no mesh resources. With --on, they can consist of resources that are not analyzed.
+func (c *comparison) isEmpty(files *load.Result) bool {
+	if c.rest == nil || len(files.Ignored) == 0 || !nothingIn(files) {
+		return nothingIn(files)
+	}
+	return !c.rest.canMerge() && len(files.Rendering.Unanalyzed)+len(files.Rendering.ProviderResources) == 0
 }
 
 // filesHavePlace refuses -f and -k where no side is a revision in which they
@@ -241,8 +249,7 @@ func (c *comparison) mesh(ctx context.Context, r *reading, overrides snapshot.Ov
 		return out, nil
 	default:
 		if !r.completed {
-			r.origin = c.originOf(r.files)
-			if err := c.assumeInSide(ctx, r, overrides); err != nil {
+			if err := c.assumeAlone(ctx, r, overrides); err != nil {
 				return nil, err
 			}
 			options := complete.Options{Overrides: overrides, Inject: c.inject, Assigned: c.assigned, ControlPlane: c.primaryFor(r.files, 0)}

@@ -116,6 +116,8 @@ type comparison struct {
 	repo               *repository
 	baseRead, headRead *reading
 	overlaid           *reading         // the files that make the head, if headRead is nil
+	rest               *reading         // of --on
+	isSeparate         bool             // see separately
 	repairs            []result.Warning // see useLastValidVersions
 	hasMoves           bool             // see followMoves
 	untracked          []string         // the -f and -k paths that Git ignores
@@ -147,39 +149,56 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 	}
 	stopRemotes := c.startRemotes(ctx)
 	defer stopRemotes()
-	defer func() {
-		if head == nil { // after an error or a panic
-			return
+	base, head, err = c.readSides(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	return base, head, c.finish(ctx, base, head)
+}
+
+// finish adds the remote clusters, and everything that depends on both completed sides. Each step sees the results of the earlier ones.
+func (c *comparison) finish(ctx context.Context, base, head *Mesh) error {
+	if c.isSeparate {
+		if err := c.join(ctx, base, head); err != nil {
+			return err
 		}
-		if err == nil {
-			retainRevisions(base, head)
-			c.Idle.simulatePair(base, head, idle.Options{Inject: c.inject})
-			base.dropUnmatchedCronJobPods(head)
-			head.dropUnmatchedCronJobPods(base)
-			c.reportUnanalyzed(ctx, base, head)
-			s.warnings = slices.Concat(c.resetSettings(base), c.replacedClusters(base), c.repairs,
-				render.Warnings(c.baseRead.summary(), c.headRead.summary()), c.newFragments(),
-				render.IgnoredFieldWarnings(c.baseRead.summary(), cmp.Or(c.headRead, c.overlaid).summary()))
-			c.listTrials(base, head)
-			base.images = c.baseRead.images()
-			head.images = c.headRead.images()
-			err = c.join(ctx, base, head)
-		}
-		if err == nil {
-			shareCredentials(base, head)
-			c.alignWithEarlierRelease(base, head)
-			err = c.deleteInRemotes(head)
-		}
-		if err == nil && head.Snapshot != nil {
-			for _, remote := range head.Snapshot.Remotes {
-				c.Idle.simulatePair(base, head, idle.Options{Cluster: remote.Name})
-			}
-			c.Idle.simulate(head, c.inject)
-			c.checkRevisions(base, head)
-			c.assumeWorkloads(base, head)
-			restartPods(base, head)
-		}
-	}()
+		c.Idle.simulate(head, c.inject)
+		c.assumeSidecars(head)
+		return nil
+	}
+	retainRevisions(base, head)
+	c.Idle.simulatePair(base, head, idle.Options{Inject: c.inject})
+	base.dropUnmatchedCronJobPods(head)
+	head.dropUnmatchedCronJobPods(base)
+	c.reportUnanalyzed(ctx, base, head)
+	c.warnings = slices.Concat(c.resetSettings(base), c.replacedClusters(base), c.repairs,
+		render.Warnings(c.baseRead.summary(), c.headRead.summary()), c.newFragments(),
+		render.IgnoredFieldWarnings(c.baseRead.summary(), cmp.Or(c.headRead, c.overlaid).summary()))
+	c.listTrials(base, head)
+	base.images = c.baseRead.images()
+	head.images = c.headRead.images()
+
+	deletions := c.deleteInRemoteManifests()
+	if err := c.join(ctx, base, head); err != nil {
+		return err
+	}
+	shareCredentials(base, head)
+	c.alignWithEarlierRelease(base, head)
+	if err := c.deleteInRemotes(head, deletions); err != nil || head.Snapshot == nil {
+		return err
+	}
+	for _, remote := range head.Snapshot.Remotes {
+		c.Idle.simulatePair(base, head, idle.Options{Cluster: remote.Name})
+	}
+	c.Idle.simulate(head, c.inject)
+	c.checkRevisions(base, head)
+	c.assumeWorkloads(base, head)
+	restartPods(base, head)
+	return nil
+}
+
+// readSides reads both versions of the local cluster.
+func (c *comparison) readSides(ctx context.Context) (base, head *Mesh, err error) {
 	if err := c.overrides(); err != nil {
 		return nil, nil, err
 	}
@@ -189,8 +208,8 @@ func (s *Sides) Read(ctx context.Context) (base, head *Mesh, err error) {
 	if c.On != "" {
 		return c.laidOn(ctx)
 	}
-	cache := cmp.Or(s.trialCache, &load.DocumentCache{})
-	if revision, _ := s.Revisions(); c.Head != "" || revision != "" {
+	cache := cmp.Or(c.trialCache, &load.DocumentCache{})
+	if revision, _ := c.Revisions(); c.Head != "" || revision != "" {
 		c.cache = cache
 	}
 	if c.baseRead, err = c.read(ctx, c.Base, "--base"); err != nil {
@@ -246,8 +265,12 @@ func (c *comparison) whole(ctx context.Context) (base, head *Mesh, err error) {
 	if err := c.filesHavePlace(); err != nil {
 		return nil, nil, err
 	}
-	a, b := c.baseRead, c.headRead
 	c.followMoves()
+	return c.pair(ctx, c.baseRead, c.headRead)
+}
+
+// pair makes both sides. It is the only code that completes two versions of the local cluster's manifests.
+func (c *comparison) pair(ctx context.Context, a, b *reading) (base, head *Mesh, err error) {
 	c.assumeAmbientProfile(a, b)
 	var versions [][]*reading
 	for _, r := range []*reading{a, b} {
@@ -263,10 +286,10 @@ func (c *comparison) whole(ctx context.Context) (base, head *Mesh, err error) {
 	if a.manifests() && b.manifests() {
 		a.origin = c.originOf(a.files)
 		b.origin = c.originOf(b.files)
-		if err := c.assumeInPair(ctx); err != nil {
+		if err := c.assumeInPair(ctx, a, b); err != nil {
 			return nil, nil, err
 		}
-		c.attributePatches(ctx)
+		c.attributePatches(ctx, a, b)
 		complete.Pair(a.files, b.files,
 			complete.Options{Overrides: c.forBase, Inject: c.inject, ControlPlane: c.primaryFor(a.files, 0)},
 			complete.Options{Overrides: c.forHead, Inject: c.inject, ControlPlane: c.primaryFor(b.files, 1)})

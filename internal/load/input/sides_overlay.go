@@ -21,6 +21,10 @@ func (c *comparison) changed(ctx context.Context) (base, head *Mesh, err error) 
 		}
 	}
 	c.overlaid = &reading{files: files}
+	labels := [2]string{c.baseRead.label, c.baseRead.label + " with " + c.changeLabel()}
+	if c.baseRead.canMerge() {
+		return c.merged(ctx, c.baseRead, nil, c.overlaid, labels)
+	}
 	c.assumeAmbientProfile(c.baseRead, &reading{files: files})
 	if c.inject, err = c.injection([]*reading{c.baseRead}, []*reading{{files: files}}); err != nil {
 		return nil, nil, err
@@ -36,8 +40,8 @@ func (c *comparison) changed(ctx context.Context) (base, head *Mesh, err error) 
 	overrides := c.forHead.On(c.baseRead.overrides())
 	checkOverlay(c.baseRead.releasesIn(files), files, overrides, base.Snapshot)
 	head = &Mesh{
-		Label: base.Label + " with " + c.changeLabel(), Diagnostics: slices.Concat(base.Diagnostics, files.Diagnostics),
-		Templates: slices.Concat(base.Templates, files.Templates()), origin: base.origin.with(files),
+		Label: labels[1], Diagnostics: slices.Concat(base.Diagnostics, files.Diagnostics),
+		Templates: slices.Concat(base.Templates, files.Templates()),
 		Snapshot: overlay.Apply(base.Snapshot, files,
 			overlay.Options{Overrides: overrides, Inject: c.inject, Assigned: c.assigned, Delete: gone}),
 	}
@@ -69,13 +73,14 @@ func (c *comparison) changeLabel() string {
 	return strings.Join(append(parts, c.Istiod.Env...), ", ")
 }
 
-// laidOn overlays the manifests of the base and of the head on the rest of the mesh.
+// laidOn adds the manifests of the base and of the head to the rest of the mesh.
 // A resource that only the base's manifests define is deleted from the head.
 func (c *comparison) laidOn(ctx context.Context) (base, head *Mesh, err error) {
 	rest, err := c.readRest(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
+	c.rest = rest
 	c.resolved = rest.outdatedVersions()
 	if c.baseRead = (&reading{files: &load.Result{}}); c.Base != "" {
 		if c.baseRead, err = c.readFiles(ctx, c.Base, "--base"); err != nil {
@@ -101,11 +106,24 @@ func (c *comparison) laidOn(ctx context.Context) (base, head *Mesh, err error) {
 	if err == nil && c.Head != "" {
 		err = c.filesHavePlace()
 	}
-	if err == nil {
-		c.followMoves()
-		c.assumeAmbientProfile(rest, c.baseRead, c.headRead)
-		c.inject, err = c.injection([]*reading{rest, c.baseRead}, []*reading{rest, c.headRead})
+	if err != nil {
+		return nil, nil, err
 	}
+	c.followMoves()
+	headLabel := c.headRead.label + " on " + rest.label
+	switch {
+	case !rest.canMerge():
+		return c.onPods(ctx, rest)
+	case c.Base == "":
+		return c.merged(ctx, rest, nil, c.headRead, [2]string{rest.label, headLabel})
+	}
+	return c.merged(ctx, rest, c.baseRead, c.headRead, [2]string{c.baseRead.label + " on " + rest.label, headLabel})
+}
+
+// onPods overlays the manifests of the base and of the head on a cluster, an export or a snapshot.
+func (c *comparison) onPods(ctx context.Context, rest *reading) (base, head *Mesh, err error) {
+	c.assumeAmbientProfile(rest, c.baseRead, c.headRead)
+	c.inject, err = c.injection([]*reading{rest, c.baseRead}, []*reading{rest, c.headRead})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -116,7 +134,7 @@ func (c *comparison) laidOn(ctx context.Context) (base, head *Mesh, err error) {
 	c.placeAsDeployed(on.Snapshot, c.baseRead.files, c.headRead.files)
 	checkOverlay(c.baseRead.files, c.baseRead.files, c.forBase.On(rest.overrides()), on.Snapshot)
 	checkOverlay(c.baseRead.files, c.headRead.files, c.forHead.On(rest.overrides()), on.Snapshot)
-	c.attributePatches(ctx)
+	c.attributePatches(ctx, c.baseRead, c.headRead)
 	forHead := overlay.Options{Overrides: c.forHead.On(rest.overrides()), Before: overlay.Written(c.baseRead.files)}
 	forHead.Delete, err = c.deletions(on.Snapshot, c.headRead.files)
 	if err != nil {
@@ -145,6 +163,5 @@ func (c *comparison) lay(on *Mesh, files *reading, o overlay.Options) *Mesh {
 		Templates:   slices.Concat(on.Templates, files.files.Templates()),
 		Snapshot:    overlay.Apply(on.Snapshot, files.files, o),
 		tree:        files.tree,
-		origin:      on.origin.with(files.files),
 	}
 }

@@ -231,6 +231,51 @@ func TestDeletions(t *testing.T) {
 	})
 }
 
+// The injector reads the Namespace's label, whichever input has the workload.
+func TestLayersAreCompletedTogether(t *testing.T) {
+	t.Chdir(t.TempDir())
+	files{
+		"apps/all.yaml":     workload("shop/cart") + service("cart") + meshtest.Namespaces("other"),
+		"platform/all.yaml": meshtest.Namespaces("shop") + service("pay"),
+	}.commit(t)
+	files{"apps/more.yaml": workload("shop/later")}.write(t)
+	for flags, want := range map[string]int{
+		"--on=apps --base=HEAD -f=platform":                   2,
+		"--on=apps --base=HEAD -f=platform on-from-base":      1,
+		"preview --on=apps -f=platform --delete=svc/shop/pay": 2,
+	} {
+		base, head := readSides(t, sidesOf(t, flags))
+		for _, side := range []*input.Mesh{base, head} {
+			sidecars := slices.DeleteFunc(slices.Clone(side.Snapshot.Pods), func(pod snapshot.Pod) bool {
+				return pod.Namespace != "shop" || pod.Proxy == nil || pod.Placeholder()
+			})
+			if len(sidecars) != want {
+				t.Errorf("%s: %s has %d sidecars, want %d", flags, side.Label, len(sidecars), want)
+			}
+		}
+	}
+}
+
+// kubectl apply keeps the age, cluster IP, replica count and Helm's label of a stored resource. A new resource is the youngest.
+func TestManifestsOnADumpWithoutPods(t *testing.T) {
+	t.Chdir(t.TempDir())
+	manifests := strings.Replace(workload("shop/cart"), "replicas: 1, ", "", 1) + service("cart")
+	dump := strings.NewReplacer("metadata: {namespace", "metadata: {creationTimestamp: '2024-01-01T00:00:00Z', namespace",
+		"labels: {team: a}", "creationTimestamp: '2024-01-01T00:00:00Z', labels: {team: a, app.kubernetes.io/managed-by: Helm}",
+		"selector: {app", "clusterIP: 10.1.2.3, selector: {app", "selector: {matchLabels", "replicas: 3, selector: {matchLabels").Replace(manifests)
+	files{"dump.yaml": meshtest.Namespaces("shop") + dump, "own.yaml": manifests + service("pay")}.write(t)
+	s := sidesOf(t, "--on=dump.yaml -f=own.yaml")
+	s.Idle = input.IdleNone
+	_, head := readSides(t, s)
+	cart, pay := head.Snapshot.Services[0], head.Snapshot.Services[1]
+	if cart.Spec.ClusterIP != "10.1.2.3" || cart.Labels["app.kubernetes.io/managed-by"] != "Helm" || len(head.Snapshot.Pods) != 3 {
+		t.Errorf("got cluster IP %s, labels %v and %d pods", cart.Spec.ClusterIP, cart.Labels, len(head.Snapshot.Pods))
+	}
+	if cart.Created == 0 || pay.Created <= cart.Created {
+		t.Errorf("cart was created at %d, and pay at %d", cart.Created, pay.Created)
+	}
+}
+
 func TestSavedReports(t *testing.T) {
 	enterDirectory(t)
 	computed, err := audit.Compute(meshtest.Load(t, shop)[0], audit.Options{Details: true})

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 	"github.com/mesh-audit/mesh-audit/internal/load"
@@ -49,7 +51,8 @@ func (c *comparison) reportUnanalyzed(ctx context.Context, base, head *Mesh) {
 			head.Snapshot = overlay.Apply(after, backends, overlay.Options{Overrides: after.Overrides})
 		}
 	}
-	change := &render.Change{Base: c.baseRead.summary(), Head: cmp.Or(c.headRead, c.overlaid).summary(), SeesRemovals: c.headRead != nil}
+	change := &render.Change{Base: c.baseRead.summary(), Head: cmp.Or(c.headRead, c.overlaid).summary(), SeesRemovals: true}
+	c.describePreview(change)
 	dropUndeployedTemplates(change, base, head)
 	change.HasSiblings = c.Rendering.HasSiblings
 	if base.tree != nil && head.tree != nil && c.Rendering.Trial.Assumes == render.SameInput {
@@ -68,6 +71,25 @@ func (c *comparison) reportUnanalyzed(ctx context.Context, base, head *Mesh) {
 	}
 	c.Rendering.Unused = addHiddenChanges(change, base.Snapshot, head.Snapshot)
 	c.Rendering.Replacements = change.Replacements(head.Snapshot.Gaps)
+}
+
+// describePreview completes a change whose files have no earlier revision. They are compared with the mesh that they are applied to.
+func (c *comparison) describePreview(change *render.Change) {
+	isPreview := c.overlaid != nil || c.On != "" && c.Base == ""
+	if !isPreview || change.Head == nil || c.Idle != IdleInComparison {
+		return
+	}
+	below := cmp.Or(c.rest, c.baseRead)
+	files := cmp.Or(c.overlaid, c.headRead).files
+	replaced := sets.New(overlay.KeysOf(files)...).Insert(files.CustomResources...)
+	for _, part := range change.Head.Unanalyzed {
+		replaced.Insert(inventory.KeyOf(part.Object))
+	}
+	change.Base = cmp.Or(below.summary(), &render.Summary{})
+	change.BaseIsUnknown = !below.manifests()
+	change.SeesRemovals = false
+	change.Exclude = c.Exclude
+	change.Replaces = func(object result.Ref) bool { return replaced.Has(inventory.KeyOf(object)) }
 }
 
 // dropUndeployedTemplates removes the templates that are unchanged and that nothing deploys, because they cannot affect the change.
@@ -127,7 +149,6 @@ func bindUnread(head *snapshot.Snapshot, releases []release.Release, tree fs.FS)
 }
 
 // addHiddenChanges compares two versions of the manifests of one cluster, and adds the changes that the analysis omits to head.
-// A cluster or snapshot does not show which parts changed, and an overlay is not complete enough to show removals.
 // It returns the changed files that affected no output.
 func addHiddenChanges(change *render.Change, base, head *snapshot.Snapshot) []render.UnusedFile {
 	if change.Base == nil || change.Head == nil {

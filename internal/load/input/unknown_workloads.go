@@ -40,14 +40,6 @@ func (o *Options) originOf(files *load.Result) *origin {
 	return out
 }
 
-// with returns the origin of an overlay. It is nil for an overlay on a cluster or snapshot.
-func (o *origin) with(overlay *load.Result) *origin {
-	if o == nil || placeholder.IsExport(overlay) {
-		return nil
-	}
-	return &origin{releases: slices.Concat(o.releases, overlay.Releases), injection: o.injection, labels: injectionLabelsOf(overlay)}
-}
-
 func (m *Mesh) revision() placeholder.Revision {
 	return placeholder.Revision{Snapshot: m.Snapshot, Releases: m.origin.releases}
 }

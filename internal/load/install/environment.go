@@ -11,9 +11,9 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
-// resolveEnvironment replaces istiod's references to ConfigMaps of the input with their values.
+// ResolveEnvironment replaces istiod's references to ConfigMaps of the input with their values.
 // Other references remain, and later stages report them.
-func resolveEnvironment(objects []load.Object) {
+func ResolveEnvironment(objects []load.Object) {
 	for _, o := range objects {
 		deployment, ok := o.Obj.(*appsv1.Deployment)
 		if !ok {

@@ -29,7 +29,7 @@ func Discover(ctx context.Context, r *load.Result, stored Resolved) error {
 			return err
 		}
 	}
-	resolveEnvironment(r.Objects)
+	ResolveEnvironment(r.Objects)
 	recordCaptureDefaults(r.Objects)
 	watchRenderedInjectors(r)
 	watchDefaultRevision(r, installations)

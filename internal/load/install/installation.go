@@ -95,7 +95,7 @@ func (in *installation) addMissing(r *load.Result, objects []load.Object) (workl
 		if defined[ref] {
 			continue
 		}
-		r.Objects = append(r.Objects, load.Object{Obj: o.Obj, Source: in.source.Source, Partial: o.Partial})
+		r.Objects = append(r.Objects, load.Object{Obj: o.Obj, Source: in.source.Source, Partial: o.Partial, DerivedFrom: &in.source})
 		if ref.Kind == "Deployment" || ref.Kind == "DaemonSet" {
 			workloads = append(workloads, ref.Namespace+"/"+ref.Name)
 		}

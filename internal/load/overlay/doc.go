@@ -4,6 +4,8 @@
 // New resources are newer than all existing ones. The resources that controllers created stay unless their owner changes
 // or is deleted. The pods of a changed workload, and the endpoints of the Services that select them, are synthesized again.
 //
+// Apply needs a mesh that has pods. Merge joins two sets of manifests instead, so that they are completed together.
+//
 // The original mesh is not modified. Unchanged resources are shared with it.
 //
 // The head shows pods after their restart. Moved is the only rule for restarts: it gives a pod the proxy of its replacement if the

@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/complete"
 	"github.com/mesh-audit/mesh-audit/internal/resource/applied"
+	"github.com/mesh-audit/mesh-audit/internal/resource/release"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
@@ -22,6 +23,7 @@ type Revisions struct {
 	// The resources that only the base has. Custom resources are separate, because their kinds can have the names of others.
 	removed, removedCustom []snapshot.Key
 	baseSecretSources      []snapshot.SecretSource
+	baseReleases           []release.Release
 
 	headTemplates map[snapshot.Key]int64 // their digests before Apply merges the cluster's fields into them
 
@@ -40,6 +42,7 @@ func CompareRevisions(base, head *load.Result, overrides snapshot.Overrides) *Re
 	r.removed = missingFrom(KeysOf(head), KeysOf(base))
 	r.removedCustom = missingFrom(head.CustomResources, base.CustomResources)
 	r.baseSecretSources = base.SecretSources
+	r.baseReleases = base.Releases
 	r.headTemplates = Written(head)
 	r.restarted = restartedWorkloads(base, head)
 	r.replicas = writtenReplicas(base)

@@ -51,11 +51,8 @@ func (x *index) indexPortHints(obj runtime.Object) {
 	}
 }
 
-// addPortHints adds the hints of a change, which can be nil, for the Services that have none yet.
+// addPortHints adds the hints of a change for the Services that have none yet.
 func (x *index) addPortHints(change *load.Result) {
-	if change == nil {
-		return
-	}
 	own := maps.Clone(x.portHints)
 	for _, o := range change.Objects {
 		x.indexPortHints(o.Obj)

@@ -100,6 +100,9 @@ func (c *Change) isInUncheckedEnvironment(file source.Path) bool {
 
 // accountForSubdirectories adds the changed manifests of skipped subdirectories to the result of Account.
 func (c *Change) accountForSubdirectories(gaps []result.Gap, unused []UnusedFile) ([]result.Gap, []UnusedFile) {
+	if c.BaseIsUnknown { // kubectl apply skips them too
+		return gaps, unused
+	}
 	var before []Unanalyzed
 	after := c.skippedManifests(c.Head)
 	if c.SeesRemovals || len(after) > 0 {

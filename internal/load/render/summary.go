@@ -1,6 +1,7 @@
 package render
 
 import (
+	"maps"
 	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -26,6 +27,8 @@ type Summary struct {
 	// A comparison uses the following fields. Loading adds the facts that need decoded resources.
 	Unanalyzed []Unanalyzed
 	Legacy     []Unanalyzed // see legacy.go
+	// ProviderResources configure load balancers. Unanalyzed has only those that a Service or Ingress in the input names.
+	ProviderResources []Unanalyzed
 	// NewerFields are the unknown fields of Istio resources. They are unanalyzed if Istio is newer than the supported versions.
 	NewerFields []Unanalyzed
 	Adopted     []Adopted
@@ -82,4 +85,18 @@ type Summary struct {
 	scripted        map[string]bool           // the charts that an Installer installs, by source.Path.Key
 	unusedValues    map[string]*step          // the unreferenced charts that were rendered with their defaults, by name
 	placeholders    map[string]bool           // the texts that stand in for secret or missing values
+}
+
+// Include adds the facts about other manifests that are needed to complete both inputs as one.
+func (s *Summary) Include(other *Summary) {
+	union := func(below, own map[string]bool) map[string]bool {
+		all := map[string]bool{}
+		maps.Copy(all, below)
+		maps.Copy(all, own)
+		return all
+	}
+	s.placeholders = union(other.placeholders, s.placeholders)
+	s.UndeployedTemplates = union(other.UndeployedTemplates, s.UndeployedTemplates)
+	s.Applications += other.Applications
+	s.FluxKustomizations += other.FluxKustomizations
 }
