@@ -72,7 +72,8 @@ func TestClientThatKEDAStarts(t *testing.T) {
 	running := meshtest.Namespaces("jobs") + meshtest.Workload{Name: "jobs/worker"}.String()
 	idle := strings.Replace(running, "replicas: 1", "replicas: 0", 1)
 	scaler := m.object("keda.sh/v1alpha1", "ScaledObject", "jobs/worker", "scaleTargetRef: {name: worker}", "triggers: [{type: cron}]")
-	m.shared += meshtest.Namespaces("pay") + m.app("pay/pay", "") + meshtest.Object("PeerAuthentication", "pay/default", "mtls: {mode: STRICT}")
+	m.shared += meshtest.Namespaces("pay") + m.app("pay/pay", "") +
+		meshtest.Object("PeerAuthentication", "pay/default", "mtls: {mode: STRICT}")
 	hides := meshtest.Object("Sidecar", "jobs/default", "egress: [{hosts: ['./*']}]")
 	for scaler, status := range map[string]int{
 		scaler: breaks,

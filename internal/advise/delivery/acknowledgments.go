@@ -24,8 +24,8 @@ func (s *stage) reviseAcknowledgments() {
 			}
 			note := fmt.Sprintf("%s no longer acknowledges %s.", o.id, describeRevision(old, revised))
 			if !s.editAnnotation(o, old) {
-				note = fmt.Sprintf("%s need not acknowledge %s, which can hide an outage. Its annotation %s is shared or generated, so edit it by hand.",
-					o.id, describeRevision(old, revised), result.IgnoreAnnotation)
+				note = fmt.Sprintf("%s need not acknowledge %s, which can hide an outage. "+
+					"Its annotation %s is shared or generated, so edit it by hand.", o.id, describeRevision(old, revised), result.IgnoreAnnotation)
 			}
 			if !slices.Contains(s.notes, note) {
 				s.notes = append(s.notes, note)

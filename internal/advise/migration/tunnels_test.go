@@ -82,7 +82,8 @@ func TestEveryRuleKeepsItsClientsAndPorts(t *testing.T) {
 	})
 	t.Run("waypoint", func(t *testing.T) {
 		start := parse(t, twoNamespaces+deployment("shop/job")+db+service+subsets("shop/db")+toDB("7000"))
-		plan, _ := start.migrate(t, Options{}, []request{{"front/web", "GET", "shop/db", "/v2", "db-v2"}, {"shop/job", "GET", "shop/db", "/", ""}})
+		table := []request{{"front/web", "GET", "shop/db", "/v2", "db-v2"}, {"shop/job", "GET", "shop/db", "/", ""}}
+		plan, _ := start.migrate(t, Options{}, table)
 		if shop := plan.Namespaces[1]; !shop.Planned || shop.State != NeedsWaypoint {
 			t.Errorf("want a waypoint: %s", toJSON(shop))
 		}

@@ -31,6 +31,10 @@ func (o Options) runHookPhases(ctx context.Context) (worst *result.Diff, _ error
 		if err != nil {
 			return nil, err
 		}
+		if job != "" {
+			text := "This report shows the mesh while the hook " + job + " runs. It includes the hooks that are deleted afterward."
+			d.Warnings = append(d.Warnings, result.Warning{Text: text})
+		}
 		if worst == nil || slices.Compare(o.rankOf(d), o.rankOf(worst)) >= 0 {
 			worst = d
 		}

@@ -1,6 +1,9 @@
 package input
 
 import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/complete"
 	"github.com/mesh-audit/mesh-audit/internal/load/idle"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
@@ -53,4 +56,17 @@ func (i IdleClients) simulatePair(base, head *Mesh, o idle.Options) {
 	if o.Cluster == "" || len(base.Snapshot.In(o.Cluster).Namespaces) > 0 {
 		base.Snapshot, head.Snapshot = idle.RunPair(base.Snapshot, head.Snapshot, o)
 	}
+}
+
+// unreadScaledObjects warns if a client counts as possibly retired, although KEDA might start it.
+func unreadScaledObjects(head *Mesh) []result.Warning {
+	if head.Snapshot == nil {
+		return nil
+	}
+	isUnread := slices.ContainsFunc(head.Snapshot.Gaps, func(g result.Gap) bool { return g.Object == result.Ref{Kind: "ScaledObject"} })
+	if !isUnread || !slices.ContainsFunc(head.Snapshot.Pods, func(p snapshot.Pod) bool { return idle.MayBeRetired(&p) }) {
+		return nil
+	}
+	return []result.Warning{{Text: "The cluster's ScaledObjects could not be listed, so workloads that KEDA scaled to zero count as retired. " +
+		"To print the role that allows it, run: kubectl mesh-audit rbac"}}
 }

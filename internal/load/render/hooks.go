@@ -85,7 +85,8 @@ func (h *hook) isTransient() bool { return h != nil && (h.isUnused || h.isDelete
 
 // routesRequests reports a kind that can change the outcome of a Job's requests.
 func (h *hook) routesRequests() bool {
-	return h.Kind == "Service" || h.Group == "apps" || strings.HasSuffix(h.Group, "istio.io") || strings.HasSuffix(h.Group, "networking.k8s.io")
+	isServer := h.Kind == "Service" || h.Group == "apps"
+	return isServer || strings.HasSuffix(h.Group, "istio.io") || strings.HasSuffix(h.Group, "networking.k8s.io")
 }
 
 // sees reports whether a transient hook exists during every run of a Job.
