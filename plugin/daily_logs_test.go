@@ -95,6 +95,26 @@ func TestAcknowledgedPorts(t *testing.T) {
 	}
 }
 
+func TestGeneratedEntryCoversOnlyTheLoggedPort(t *testing.T) {
+	r := newOneWayReplay(t, syslog)
+	write(t, r.sidecars, "")
+	file := savedAs(t, "generated.yaml", nil)
+	for _, c := range []struct{ address, want string }{
+		{syslog, "shop/web to unknown:514"},
+		{syslog, "shop/web to unknown:514"},
+		{"192.0.2.20:8125", ""}, // the first failure has ended, and the entry would hide this one in the metrics
+	} {
+		r.oneWay["shop/web"] = []string{c.address}
+		status, _, stderr, _ := onClusterOf(t, r.cluster(t, 5), r.logs(5),
+			"suggest", "--proxy-logs", "--force", "--update", file, "--traffic", savedAs(t, "t.json", r.metrics(5, 15)))
+		text, _ := os.ReadFile(file)
+		_, entry, _ := strings.Cut(string(text), "MA3008 ")
+		if got, _, _ := strings.Cut(entry, ": "); status != 0 || got != c.want {
+			t.Errorf("%s: got %d and %q, want %q:\n%s%s", c.address, status, got, c.want, stderr, text)
+		}
+	}
+}
+
 func TestAcknowledgedAddresses(t *testing.T) {
 	r := newOneWayReplay(t, cacheData)
 	for destination, want := range map[string]int{"10.96.7.8": 0, cacheData: 0, cacheHealth: 1, "10.96.7.7": 1} {

@@ -191,6 +191,7 @@ func (c *comparison) finish(ctx context.Context, base, head *Mesh) error {
 		c.Idle.simulatePair(base, head, idle.Options{Cluster: remote.Name})
 	}
 	c.Idle.simulate(head, c.inject)
+	c.warnings = append(c.warnings, unreadScaledObjects(head)...)
 	c.checkRevisions(base, head)
 	c.assumeWorkloads(base, head)
 	restartPods(base, head)
