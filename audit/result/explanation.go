@@ -184,6 +184,7 @@ type Cause struct {
 // Values of Cause.Word that decide the advice in a report.
 const (
 	CauseNoRules       = "no-rules"       // an ALLOW policy without rules, which denies by default
+	CauseOwnPolicy     = "own-policy"     // the narrowest ALLOW policy that names the destination of a denied request
 	CauseNotInjected   = "not-injected"   // the resource that leaves a pod without a proxy
 	CauseSimilarName   = "similar-name"   // a Service that an unknown host was probably meant to name
 	CauseSubsetLabels  = "subset-labels"  // the DestinationRule of a subset that has no endpoints

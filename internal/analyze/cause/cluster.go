@@ -29,6 +29,11 @@ func (f *Finder) NoCluster(p *mesh.Proxy, name string, called int) []result.Caus
 	}
 	if c.Subset != "" {
 		if whole := f.ways.Cluster(p, withoutSubset(name, c)); whole != nil {
+			defined := f.subsetLabels(p, svc, c.Subset)
+			if len(defined) > 0 && svc.Entry != nil { // istiod omits a DNS cluster without endpoints (buildCluster in cluster_builder.go)
+				text := "no endpoint has the labels of subset " + c.Subset + others(p.View, c, p.View.EndpointsByPort(svc, c.Port))
+				return append([]result.Cause{{Object: svc.Ref, Word: NoEndpoint, Text: text}}, defined...)
+			}
 			without := result.Cause{
 				Object: svc.Ref, Word: UnknownSubset, Text: "no DestinationRule" + inConfigCluster(p) + " defines subset " + c.Subset,
 			}

@@ -49,11 +49,16 @@ func CustomProviders(p *mesh.Proxy) (names []string) {
 }
 
 // Denied explains an RBAC denial. It returns the DENY rule that matched, or the closest rule of each ALLOW policy,
-// closest first. It also returns the request attributes that decided those rules.
+// the destination's own policy first. It also returns the request attributes that decided those rules.
 func (f *Finder) Denied(p *mesh.Proxy, b *calls.Branch) (out []result.Cause, decisive []calls.RequestAttribute) {
 	rules := b.Denial()
 	distance := func(r calls.RuleResult) int { return cmp.Or(len(r.Attributes), math.MaxInt) }
-	slices.SortStableFunc(rules, func(a, b calls.RuleResult) int { return cmp.Compare(distance(a), distance(b)) })
+	isForOtherPort := func(r calls.RuleResult) int {
+		return min(1, 1+slices.IndexFunc(r.Attributes, func(a calls.RequestAttribute) bool { return a.Key == "destination.port" }))
+	}
+	slices.SortStableFunc(rules, func(a, b calls.RuleResult) int {
+		return cmp.Or(isForOtherPort(a)-isForOtherPort(b), cmp.Compare(distance(a), distance(b)))
+	})
 	named := map[result.Ref]bool{}
 	for _, r := range rules {
 		policy, index := PolicyOf(p.View, r.Rule)
@@ -89,7 +94,34 @@ func (f *Finder) Denied(p *mesh.Proxy, b *calls.Branch) (out []result.Cause, dec
 		}
 		out = append(out, c)
 	}
-	return out, decisive
+	return ownFirst(p, out), decisive
+}
+
+// ownFirst sorts the causes of a denial by the number of proxies that their policies select, and marks the destination's own policy.
+// A rule in a wider policy would also open other workloads.
+func ownFirst(p *mesh.Proxy, causes []result.Cause) []result.Cause {
+	breadth := map[result.Ref]int{}
+	for _, policy := range p.View.Policies.AuthorizationPolicies {
+		if !slices.ContainsFunc(causes, func(c result.Cause) bool { return c.Object == policy.Ref() }) {
+			continue
+		}
+		selector := policy.Spec.GetSelector().GetMatchLabels()
+		hasTarget := len(selector)+len(policy.Spec.GetTargetRefs()) > 0 || policy.Spec.GetTargetRef() != nil
+		if !hasTarget || policy.Namespace != p.Namespace {
+			breadth[policy.Ref()] = math.MaxInt
+			continue
+		}
+		for _, other := range p.View.Proxies {
+			if other.Namespace == p.Namespace && len(selector) > 0 && snapshot.Selects(selector, other.Pod.Labels) {
+				breadth[policy.Ref()]++
+			}
+		}
+	}
+	slices.SortStableFunc(causes, func(a, b result.Cause) int { return cmp.Compare(breadth[a.Object], breadth[b.Object]) })
+	if len(causes) > 0 && breadth[causes[0].Object] < math.MaxInt {
+		causes[0].Word = cmp.Or(causes[0].Word, result.CauseOwnPolicy)
+	}
+	return causes
 }
 
 // ruleCause blames a rule of a policy. The description counts the rule's values if there are more than maxValues.

@@ -88,7 +88,12 @@ func (f *Finder) endpointSources(p *mesh.Proxy, svc *mesh.Service, cluster strin
 		}
 		return nil
 	}
-	if c.Subset == "" || f.Scope(p) == nil {
+	return f.subsetLabels(p, svc, c.Subset)
+}
+
+// subsetLabels returns the labels of a subset in the DestinationRule that applies to a proxy, or nil if that rule lacks the subset.
+func (f *Finder) subsetLabels(p *mesh.Proxy, svc *mesh.Service, name string) []result.Cause {
+	if name == "" || f.Scope(p) == nil {
 		return nil
 	}
 	applied := f.Scope(p).DestinationRule(svc, p)
@@ -97,8 +102,8 @@ func (f *Finder) endpointSources(p *mesh.Proxy, svc *mesh.Service, cluster strin
 			continue
 		}
 		for i, subset := range rule.Spec.GetSubsets() {
-			if subset.GetName() == c.Subset {
-				text := "these labels select the endpoints of subset " + c.Subset
+			if subset.GetName() == name {
+				text := "these labels select the endpoints of subset " + name
 				field := fmt.Sprintf("spec.subsets[%d].labels", i)
 				return []result.Cause{{Object: rule.Ref(), Field: field, Word: result.CauseSubsetLabels, Text: text}}
 			}

@@ -37,7 +37,8 @@ var subsetEmpty = &Rule{
 				continue
 			}
 			severity := result.SeverityError
-			if isDeployed { // and scaled to zero, or not ready
+			lacksCluster := d.outcome.Flag == "NC" // a DNS service has none if the labels select no endpoint
+			if isDeployed && !lacksCluster { // and scaled to zero, or not ready
 				severity = result.SeverityWarning
 			}
 			f := result.Finding{

@@ -188,10 +188,27 @@ func selecting(policies map[string]policyIndex, pod *snapshot.Pod) (out []*polic
 	return out
 }
 
+// distance is lowest for the policy in which a rule for a connection belongs: one with a pod selector, then one for the port.
+// A policy that only allows DNS comes last.
+func (p *policy) distance(c *Connection) (distance int) {
+	hasRule := func(matches func(rule) bool) bool { return slices.ContainsFunc(p.rules, matches) }
+	isNotDNS := func(port networkingv1.NetworkPolicyPort) bool { return port.Port == nil || port.Port.IntValue() != dnsPort }
+	if len(p.rules) > 0 && !hasRule(func(r rule) bool { return matchPorts(r.ports, c).verdict != Denied }) {
+		distance = 1
+		if !hasRule(func(r rule) bool { return slices.ContainsFunc(r.ports, isNotDNS) }) {
+			distance = 4
+		}
+	}
+	if p.selector.Empty() {
+		distance += 2
+	}
+	return distance
+}
+
 func (e *Evaluator) decide(policies map[string]policyIndex, local, remote Peer, c *Connection) Decision {
 	var d Decision
-	for _, p := range selecting(policies, local.Pod) {
-		d.Policies = append(d.Policies, p.ref)
+	selected := selecting(policies, local.Pod)
+	for _, p := range selected {
 		for _, r := range p.rules {
 			switch m := e.matchPeers(r.peers, remote).and(matchPorts(r.ports, c)); m.verdict {
 			case Allowed:
@@ -205,8 +222,12 @@ func (e *Evaluator) decide(policies map[string]policyIndex, local, remote Peer, 
 			}
 		}
 	}
-	if len(d.Policies) == 0 {
+	if len(selected) == 0 {
 		return Decision{Verdict: Allowed}
+	}
+	slices.SortStableFunc(selected, func(a, b *policy) int { return a.distance(c) - b.distance(c) })
+	for _, p := range selected {
+		d.Policies = append(d.Policies, p.ref)
 	}
 	if other := e.cniPolicy(local.Pod); !other.IsZero() {
 		d.Verdict, d.DependsOn = Unknown, other.Kind+" "+other.Name+", which is not evaluated"
