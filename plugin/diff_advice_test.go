@@ -54,27 +54,27 @@ func TestAdviceNamesTheResourceToEdit(t *testing.T) {
 	granted := customResource("gateway.networking.k8s.io/v1beta1", "ReferenceGrant", "data/shop",
 		"from: [{group: gateway.networking.k8s.io, kind: HTTPRoute, namespace: shop}], to: [{group: '', kind: Service}]")
 	const unlabeled = "---\napiVersion: v1\nkind: Namespace\nmetadata: {name: crm}\n"
-	const grant = "add a ReferenceGrant for HTTPRoute shop/site in namespace data."
+	const grant = "--- apiVersion: gateway.networking.k8s.io/v1beta1 kind: ReferenceGrant metadata: {name: shop-stock, namespace: data}"
 	const blamesRollout = "Cause: Rollout shop/worker changed: spec.template.spec.serviceAccountName: worker -> jobs"
 	location := regexp.MustCompile(` \(\S+:\d+\)`)
 	for name, c := range map[string]struct{ before, after, want string }{
 		"typo":            {"", calling("http://stocks.data"), "Next: Correct the host in Deployment shop/worker. Did you mean stock.data?"},
 		"wrong namespace": {"", calling("http://stock.shop.svc"), "Correct the host in Deployment shop/worker, or add the Service"},
 		"unknown host":    {"", calling("http://nothing.data.svc"), "Next: Correct the host in Deployment shop/worker, or add the Service"},
-		"dangling alias":  {alias, alias + calling("http://alias.data"), "Next: Update Service data/alias,"},
+		"dangling alias":  {alias, alias + calling("http://alias.data"), "detail: Service data/alias spec.externalName"},
 		"no injection": {strict, strict + unlabeled + strings.Replace(worker, "shop", "crm", 1),
-			"Next: Label Namespace crm with istio-injection=enabled"},
-		"default deny":     {denyAll, denyAll + worker, "Next: Allow the requests of shop/worker in a new or existing ALLOW"},
-		"new default deny": {"", denyAll, "Next: Add ALLOW policies for the blocked clients, or remove AuthorizationPolicy data/deny-all."},
+			"detail: Namespace crm"},
+		"default deny":     {denyAll, denyAll + worker, "kind: AuthorizationPolicy metadata: {name: worker-to-stock-80,"},
+		"new default deny": {"", denyAll, "Next: Correct or remove AuthorizationPolicy data/deny-all."},
 		"own policy": {denyAll + allows("shop/web"), denyAll + allows("shop/web") + worker,
-			"Next: Allow the requests of shop/worker in AuthorizationPolicy data/stock,"},
-		"canary":         {allows("shop/web"), allows("shop/web") + worker + canary, "of shop/worker, shop/worker-primary in Auth"},
-		"new backend":    {route("shop/site", "name: web"), route("shop/site", "name: stock, namespace: data"), "also " + grant},
-		"new route":      {gateway, route("shop/site", "name: stock, namespace: data"), "or " + grant},
-		"rejected route": {gateway, route("data/site", "name: stock"), "or allow the route in a listener of Gateway"},
+			"Next: To keep the change, make this edit to AuthorizationPolicy data/stock."},
+		"canary":         {allows("shop/web"), allows("shop/web") + worker + canary, "make this edit to AuthorizationPolicy data/stock."},
+		"new backend":    {route("shop/site", "name: web"), route("shop/site", "name: stock, namespace: data"), grant},
+		"new route":      {gateway, route("shop/site", "name: stock, namespace: data"), grant},
+		"rejected route": {gateway, route("data/site", "name: stock"), "Next: Correct or revert the change to HTTPRoute data/site."},
 		"denied backend": {denyAll + granted + route("shop/site", "name: web"),
-			denyAll + granted + route("shop/site", "name: stock, namespace: data"), "To keep the change, also allow the blocked clients in a new"},
-		"subset": {versioned("v1"), versioned("v2"), "also update DestinationRule shop/worker"},
+			denyAll + granted + route("shop/site", "name: stock, namespace: data"), "It lets shop/public-istio reach data/stock on port 80."},
+		"subset": {versioned("v1"), versioned("v2"), "Next: Correct or revert the edit to Deployment shop/worker."},
 		"serviceName": {headlessDatabase, strings.Replace(headlessDatabase, "serviceName: db", "serviceName: pg", 1),
 			"Cause: StatefulSet data/db changed: spec.serviceName: db -> pg Next:"},
 		"Rollout":                  {allows("shop/worker") + rollout, allows("shop/worker") + renamed, blamesRollout},

@@ -140,7 +140,7 @@ func TestNewEgressRouteThroughUnknownGateway(t *testing.T) {
 		{name: "not exported", head: replacedOnce(t, unknown, "gateways: [mesh, ", "exportTo: [.], gateways: [mesh, "), want: breaks},
 		{
 			name: "entry not exported", head: replacedOnce(t, unknown, "resolution: DNS", "resolution: DNS, exportTo: [.]"),
-			want: breaks, pattern: "Next: Update ServiceEntry shop/bank.*not exported to namespace edge",
+			want: breaks, pattern: "Next: To keep the change, make this edit to ServiceEntry shop/bank.*not exported to namespace edge",
 		},
 		{name: "entry exported", head: replacedOnce(t, unknown, "resolution: DNS", "resolution: DNS, exportTo: [., edge]"), pattern: quiet},
 		{name: "unrelated Gateway", head: through("infra/outbound") + publicRoute("shop/site", "*", "web"), want: breaks},
@@ -156,7 +156,7 @@ func TestAdviceForHTTPHostThatTheGatewayLacks(t *testing.T) {
 	plaintext := strings.NewReplacer("443", "80", "name: tls", "name: http", "protocol: TLS", "protocol: HTTP", "tls: [", "http: [",
 		"tls: {mode: PASSTHROUGH}, ", "", ", sniHosts: [api.bank.example]", "")
 	broken := plaintext.Replace(replacedOnce(t, egressFeature, "maps.example, api.bank.example", "maps.example"))
-	const advice = "Next: Add api.bank.example to the hosts of Gateway edge/outbound"
+	const advice = "Next: Correct or revert the change to VirtualService shop/bank.*no host of Gateway edge/outbound"
 	runLawCases(t, plaintext.Replace(lawMesh), []lawCase{
 		{name: "real clients", head: broken, want: breaks, pattern: advice},
 		{name: "assumed clients", head: broken, part: noWorkloads, want: noVerdict, pattern: advice},
@@ -189,7 +189,7 @@ func TestEgressGatewayChanges(t *testing.T) {
 		{name: "new hop", base: direct, head: egressFeature, conditions: "lost,unreachable,rerouted,admitted", pattern: "^No new failures"},
 		{name: "Gateway of another repository", base: elsewhere, head: elsewhere + strings.ReplaceAll(elsewhere, "bank", "post")},
 		{name: "broken", head: broken, want: breaks},
-		{name: "assumed broken", head: broken, part: noWorkloads, want: noVerdict, pattern: `Next: Update Gateway edge/outbound.* --on`},
+		{name: "assumed broken", head: broken, part: noWorkloads, want: noVerdict, pattern: `Next: Correct .* Gateway edge/outbound.* --on`},
 		{name: "not checked", head: broken, part: noWorkloads, conditions: "lost", pattern: "^WARNING"},
 		{name: "already broken", base: broken, head: broken + canaryFeature, part: noWorkloads, pattern: "^No new failures"},
 	})
@@ -272,7 +272,7 @@ func TestAdviceForChanges(t *testing.T) {
 		},
 		{
 			name: "fix without workloads", head: meshtest.Object("Sidecar", "shop/default", "egress: [{hosts: [edge/*]}]"), part: noWorkloads,
-			want: noVerdict, pattern: `Next: Import these hosts in Sidecar shop/default.* --on`,
+			want: noVerdict, pattern: `Next: Correct or remove Sidecar shop/default.* --on`,
 		},
 	})
 }

@@ -95,12 +95,12 @@ func TestScopeMentionsLint(t *testing.T) {
 func TestExclusionNeedsNoImport(t *testing.T) {
 	base := newStore()
 	for hosts, want := range map[string]string{
-		"'*/*', '~billing/*'":        `Next: Remove or narrow the ~ exclusion in Sidecar store/default`,
-		"./*, tools/*, '~billing/*'": `Next: Remove or narrow the ~ exclusion in Sidecar store/default`,
-		"./*, tools/*, '~edge/*'":    `Next: Import these hosts.* fix:`,
+		"'*/*', '~billing/*'":        `!Add this to`,
+		"./*, tools/*, '~billing/*'": `!Add this to`,
+		"./*, tools/*, '~edge/*'":    `Add this to spec.egress\[0\].hosts`,
 	} {
 		sidecar := storeEdit{"Sidecar store/default", "egress: [{hosts: [" + hosts + "]}]"}
-		expectText(t, storeText(t, base, base.with(sidecar), "--fail-on", "lost"), want)
+		expectText(t, storeText(t, base, base.with(sidecar), "--fail-on", "lost"), `detail: Sidecar store/default`, want)
 	}
 }
 

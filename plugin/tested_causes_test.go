@@ -26,9 +26,9 @@ func TestCausesAreTestedForEachClient(t *testing.T) {
 		causes []string
 		text   string
 	}{
-		"a Sidecar": {base + sidecar, []string{"Sidecar billing/default"}, "(from 2 pods)"},
+		"a Sidecar": {base + sidecar, []string{"Sidecar billing/default"}, "from: 2 pods"},
 		"a Sidecar and exportTo": {
-			strings.Replace(base, stock, stock+exported, 1) + sidecar, []string{"Service data/stock", "Sidecar billing/default"}, "(from 5 pods)",
+			strings.Replace(base, stock, stock+exported, 1) + sidecar, []string{"Service data/stock", "Sidecar billing/default"}, "from: 5 pods",
 		},
 		"two namespaces": {
 			meshtest.Namespace("billing") + meshtest.Namespace("shop") + meshtest.Namespace("data", "istio-injection: enabled", "team: a") +

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -54,18 +55,13 @@ func declarationText(c *result.CallChange) string {
 	return refText(c.Declaration.Object)
 }
 
-// unreachableFix names the resources that keep the declared requests from working.
+// unreachableFix names the resources that declare the requests that do not work.
 func (v *diffView) unreachableFix() string {
-	var steps []string
-	stepForAnyClient := func(c *result.CallChange) string { return unreachableStep(c, "") }
-	for _, calls := range groupBy(v.worstFirst(isUnreachable), stepForAnyClient) {
-		clients := distinct(mapped(calls, func(c *result.CallChange) string { return v.clientNote(c).Text }))
-		steps = append(steps, unreachableStep(calls[0], listText(clients, namedClients)))
-	}
+	steps := distinct(mapped(v.worstFirst(isUnreachable), unreachableStep))
 	if len(steps) > namedHosts {
-		return strings.Join(steps[:namedHosts], " ") + " Then correct the other routes and dependencies in this report."
+		steps = append(steps[:namedHosts], "Then correct the other routes and dependencies in this report.")
 	}
-	return strings.Join(steps, " ")
+	return joinSentences(append(steps, v.denialText(isUnreachable))...)
 }
 
 // mistakeStep returns "" unless lint findings match --fail-on unreachable.
@@ -80,8 +76,8 @@ func (v *diffView) mistakeStep() string {
 		strings.Join(rules, ", "), listText(objects, namedClients), result.IgnoreAnnotation, rules[0])
 }
 
-func unreachableStep(c *result.CallChange, clients string) string {
-	own, blocker := c.Declaration, blockerOf(c)
+func unreachableStep(c *result.CallChange) string {
+	own, blocker := c.Declaration, cmp.Or(c.Why...)
 	similar := causeWith(c, result.CauseSimilarName).Object
 	switch kind := blocker.Object.Kind; {
 	case own.Kind == result.HiddenRoute && blocker.Object == own.Object && kind == "VirtualService":
@@ -92,26 +88,6 @@ func unreachableStep(c *result.CallChange, clients string) string {
 		return "Correct the host in " + refText(own.Object) + ". Did you mean " + similar.Name + "." + similar.Namespace + "?"
 	case own.Kind == result.NewDependency && c.After.Reason == "NoSuchHost" && (kind != "Service" || blocker.Word == result.CauseUnknownHost):
 		return "Correct the host in " + refText(own.Object) + ", or add the Service that it names."
-	case c.After.Reason == "NotInCertificate":
-		return "Add " + hostOfCall(c) + " to the dnsNames of " + refText(blocker.Object) + "."
-	case blocker.Word == result.CauseNotInjected && kind == "Namespace":
-		return "Label " + refText(blocker.Object) + " with istio-injection=enabled, or with your mesh's revision or ambient label."
-	case blocker.Word == result.CauseNotInjected:
-		return "Remove the label or annotation that excludes the pods of " + refText(blocker.Object) + " from the mesh."
-	case blocker.Word == result.CauseNoRules:
-		return "Allow the requests of " + clients + " in " + ownAllowPolicy + "."
-	case blocker.Requires.Kind == "Gateway":
-		return "Add " + hostOfCall(c) + " to the hosts of " + refText(blocker.Requires) + ", or correct " + refText(own.Object) + "."
-	case remedy(blocker) != "":
-		return "Correct " + refText(own.Object) + ", or " + remedy(blocker) + "."
-	case kind == "AuthorizationPolicy", kind == "NetworkPolicy":
-		return "Allow the requests of " + clients + " in " + refText(blocker.Object) + ", or in a new policy."
-	case kind == "Sidecar" && strings.HasPrefix(blocker.Field, "spec.egress"):
-		return "Import " + hostOfCall(c) + " in " + refText(blocker.Object) + "."
-	case c.After.Reason == "RegistryOnly" && targetOf(c).Service == "" && kind != "ServiceEntry":
-		return "Add a ServiceEntry for " + hostOfCall(c) + ", or correct " + refText(own.Object) + "."
-	case blocker.Object.Name == "" || blocker.Object == own.Object:
-		return "Correct " + refText(own.Object) + "."
 	}
-	return "Update " + refText(blocker.Object) + ", or correct " + refText(own.Object) + "."
+	return "Correct or revert the change to " + refText(own.Object) + "."
 }

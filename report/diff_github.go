@@ -93,6 +93,7 @@ const (
 	goneProxies    result.ChangeKind = "gone"  // all of a workload, which is gone or has another name
 	fewerProxies   result.ChangeKind = "fewer" // others of the workload are left
 	newProxies     result.ChangeKind = "new"
+	assumedRoute   result.ChangeKind = "assumed route"
 )
 
 // findingLevels are the levels of annotations that are no notices.
@@ -140,6 +141,7 @@ var findingTitles = map[result.ChangeKind]string{
 	callKind(result.CallElsewhere):   "rerouted requests",
 	callKind(result.CallWorks):       "requests that now succeed",
 	callKind(result.CallUnreachable): "unreachable routes and dependencies",
+	assumedRoute:                     toAssumedServices,
 	unknownEffect:                    "unknown effect",
 	bareWorkload:                     "workloads that lose their proxies",
 	goneProxies:                      "removed proxies",
@@ -170,6 +172,7 @@ func (p Places) of(s result.Source, gone bool) result.Source {
 func diffFindings(d *result.Diff, places Places) []diffFinding {
 	f := &findings{view: viewOf(d), places: places, index: map[findingKey]int{}}
 	f.reasons()
+	f.repair()
 	f.warnings()
 	f.unknown()
 	f.calls()
@@ -234,6 +237,8 @@ func (f *findings) calls() {
 		}
 		switch it := (&item{[]*result.CallChange{c}}); {
 		case c.Accepted != nil:
+		case c.ToAssumedService && !c.Admitted():
+			f.add(assumedRoute, inputs, requestText(&c.Call)+similarText(c)+": "+c.After.Text)
 		case f.view.showsAsAccess(c):
 			f.add(callKind(c.Fate), inputs, append(f.view.oneLine(c), noteLines(f.view.exampleNotes(it))...)...)
 		default:

@@ -86,6 +86,8 @@ func (v *diffView) hostWithClients(calls []*result.CallChange) string {
 	}
 	if known := distinct(mapped(knownClientsOf(calls), func(k result.KnownClient) string { return k.Client })); len(known) > 0 {
 		clients = []string{"used by " + listText(known, namedHosts)}
+	} else if hasNoKnownClient(calls) {
+		clients = []string{"no known client"}
 	} else if all := v.podsOf(calls); all > 0 && idleWorkloads == 0 {
 		clients = []string{"from " + count(all, "pod", "pods")}
 	} else if pods+idleWorkloads > 0 && len(distinct(groups)) > 1 { // groups can overlap

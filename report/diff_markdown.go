@@ -28,7 +28,9 @@ func DiffMarkdown(out io.Writer, d *result.Diff) error {
 	environments := detailed(environmentsOf(d))
 	names := listText(mapped(environments, func(e environment) string { return e.Environment }), namedClients)
 	m.add(strings.TrimSuffix("### mesh-audit: "+plain(names), ": ") + "\n")
-	verdictAndCause := func(e environment) string { return Verdict(e.Diff) + viewOf(e.Diff).commentCause() }
+	verdictAndCause := func(e environment) string {
+		return Verdict(e.Diff) + viewOf(e.Diff).commentCause() + markdownEdits(repairEdits(e.Repair))
+	}
 	for _, same := range groupBy(environmentsOf(d), verdictAndCause) {
 		m.open(same[0].Diff)
 		m.add("\n**" + plainSentences(prefixOf(same)+Verdict(same[0].Diff)+notCheckedText(same[0].Diff)) + "**\n")

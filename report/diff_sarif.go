@@ -37,6 +37,8 @@ var sarifRules = map[result.ChangeKind]struct{ id, level, text string }{
 	goneProxies:                      {"mesh-diff/gone", "note", "A workload and its proxies are removed"},
 	fewerProxies:                     {"mesh-diff/fewer", "note", "A workload has fewer proxies"},
 	acceptedResult:                   {"mesh-diff/accepted", "note", "An intended change is accepted"},
+	verifiedRepair:                   {"mesh-diff/repair", "note", "The check passes with this edit"},
+	assumedRoute:                     {"mesh-diff/calls-assumed", "note", "Requests are routed to a Service that the input lacks"},
 	newProxies:                       {"mesh-diff/new", "note", "Proxies are added"},
 }
 
@@ -53,7 +55,8 @@ func DiffSARIF(out io.Writer, d *result.Diff, version string, places Places) err
 	run := sarif.NewRunWithInformationURI("mesh-audit", project.URL())
 	run.Tool.Driver.WithVersion(version)
 	for _, kind := range slices.Concat([]result.ChangeKind{unreadInput, reviewWarning, nothing, unknownEffect, bareWorkload},
-		callKinds(), result.ChangeKinds, []result.ChangeKind{goneProxies, fewerProxies, newProxies, acceptedResult, notAnalyzed}) {
+		callKinds(), result.ChangeKinds, []result.ChangeKind{goneProxies, fewerProxies, newProxies, acceptedResult, notAnalyzed},
+		[]result.ChangeKind{verifiedRepair, assumedRoute}) {
 		rule := sarifRules[kind]
 		run.AddRule(rule.id).WithDescription(rule.text)
 	}

@@ -34,6 +34,7 @@ func (v *diffView) sidecarFixes() (fixes []sidecarFix) {
 			imports = append(imports, f.Fix[0])
 		}
 	}
+	imports = slices.DeleteFunc(imports, v.isRepaired)
 	for _, ofSidecar := range groupBy(imports, func(fix result.Fix) string { return refName(fix.Object) }) {
 		combined := sidecarFix{sidecar: ofSidecar[0].Object}
 		for _, ofListener := range groupBy(ofSidecar, func(fix result.Fix) string { return fix.Field }) {
@@ -78,14 +79,15 @@ func (v *diffView) partialFixTest() func(result.Finding) bool {
 	}
 }
 
-// newFindings returns the new lint findings. In a condensed report, one fix for each Sidecar replaces their partial fixes.
+// newFindings returns the new lint findings. In a condensed report, one fix for each Sidecar replaces their partial fixes,
+// and the repair replaces the fixes of its resources.
 func (v *diffView) newFindings() []result.Finding {
 	if v.stated == nil {
 		return v.Findings.New
 	}
 	hasPartialFix := v.partialFixTest()
 	return mapped(v.Findings.New, func(f result.Finding) result.Finding {
-		if hasPartialFix(f) {
+		if hasPartialFix(f) || slices.ContainsFunc(f.Fix, v.isRepaired) {
 			f.Fix = nil
 		}
 		return f

@@ -2,11 +2,9 @@ package report
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
-	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 func knownClientText(k result.KnownClient) string {
@@ -47,62 +45,65 @@ func knownClientNotes(calls []*result.CallChange, most int) []textui.Note {
 	return mapped(texts, func(text string) textui.Note { return textui.Note{Label: "client", Text: text} })
 }
 
-// forgotten names the unchanged resources and observed clients that still depend on what the change removes or renames.
-func (v *diffView) forgotten() []string {
-	var objects []result.Ref
-	var observed []string
-	deniesByDefault := map[string]bool{}
-	edits := effect.Edits(v.Diff)
-	// If one policy loses a rule, another one denies the request, as it is meant to.
-	isForgotten := func(object result.Ref) bool {
-		return slices.Contains(referringKinds, object.Kind) && !slices.ContainsFunc(edits, func(in result.Input) bool {
-			return refName(in.Ref()) == refName(object) || in.Ref().Kind == object.Kind && strings.HasSuffix(object.Kind, "Policy")
-		})
+// hasNoKnownClient reports whether only workloads send some failing requests, and nothing shows that any of them does.
+func hasNoKnownClient(calls []*result.CallChange) bool {
+	mayBeSent := func(c *result.CallChange) bool {
+		return hasKnownClient(c) || c.Presumed || len(c.MissingData) > 0 || c.From.Kind == result.Router || c.Call.ByProxy
 	}
-	for _, c := range v.worstFirst(hasFate(result.CallFails)) {
-		reachesPod := c.After.Reason == "UndeclaredPort" // so its route is correct
-		deniesByDefault[refName(causeWith(c, result.CauseNoRules).Object)] = true
-		blocker := blockerOf(c)
-		isEditable := remedy(blocker) == "" && blocker.Word != result.CauseUnknownHost
-		if isEditable && isForgotten(blocker.Object) && !reachesPod {
-			objects = append(objects, blocker.Object)
-		}
-		usesOldAddress := c.After.Reason == "NoSuchHost" || c.After.Reason == "NoServicePort"
-		if usesOldAddress || v.losesWebhookServer(c) {
-			for _, known := range c.KnownClients {
-				if known.Telemetry && known.Object.Kind == "" { // the mesh configuration names the host, not the client
-					continue
-				}
-				switch known.Object.Kind {
-				case "AuthorizationPolicy":
-				case "File", "": // traffic data only records the request
-					observed = append(observed, "client "+known.Client)
-				default:
-					objects = append(objects, known.Object)
-				}
-			}
-		}
-	}
-	for i := range v.Findings.New {
-		f := &v.Findings.New[i]
-		if f.Severity == result.SeverityError && isForgotten(f.Object) && !deniesByDefault[refName(f.Object)] {
-			objects = append(objects, f.Object)
-		}
-	}
-	return distinct(append(mapped(slices.DeleteFunc(objects, result.Ref.IsZero), refText), observed...))
+	return slices.ContainsFunc(calls, mightBeUnused) && !slices.ContainsFunc(calls, mayBeSent)
 }
 
-// losesWebhookServer reports whether the API server's request fails only because the change removes resources.
-func (v *diffView) losesWebhookServer(c *result.CallChange) bool {
-	isWebhook := func(k result.KnownClient) bool { return strings.HasSuffix(k.Object.Kind, "WebhookConfiguration") }
+// losesHost reports whether a request fails because its address no longer exists, or only because resources are removed.
+func (v *diffView) losesHost(c *result.CallChange) bool {
 	isKept := func(id string) bool { return v.inputs[id] == nil || !v.inputs[id].Head.IsZero() }
-	return c.After.Reason == "NoEndpoints" && slices.ContainsFunc(c.KnownClients, isWebhook) && !slices.ContainsFunc(c.Causes, isKept)
+	return usesOldAddress(c) || len(c.Causes) > 0 && !slices.ContainsFunc(c.Causes, isKept)
 }
 
-// referringKinds are the kinds that refer to other resources by name, port or label.
-var referringKinds = []string{
-	"AuthorizationPolicy", "NetworkPolicy", "Sidecar", "VirtualService", "DestinationRule", "Gateway", "Service",
-	"HTTPRoute", "GRPCRoute", "TLSRoute", "TCPRoute", "Ingress",
+func usesOldAddress(c *result.CallChange) bool {
+	return c.After.Reason == "NoSuchHost" || c.After.Reason == "NoServicePort"
+}
+
+// staleClientsText names the resources that still have the address of a removed host or port. It returns "" if there are none.
+func (v *diffView) staleClientsText() string {
+	var objects []string
+	isStale := func(c *result.CallChange) bool { return c.Fate == result.CallFails && usesOldAddress(c) }
+	for _, known := range knownClientsOf(v.worstFirst(isStale)) {
+		switch kind := known.Object.Kind; {
+		case kind == "AuthorizationPolicy", kind == "" && known.Telemetry: // neither has the address
+		case kind == "File", kind == "": // traffic data
+			objects = append(objects, "client "+known.Client)
+		default:
+			objects = append(objects, refText(known.Object))
+		}
+	}
+	if len(objects) == 0 {
+		return ""
+	}
+	return "The old address is still used by " + listText(distinct(objects), namedClients) + "."
+}
+
+// causeWith returns the first cause of a failure that has a keyword, or the zero value.
+func causeWith(c *result.CallChange, word string) result.Cause {
+	if i := slices.IndexFunc(c.Why, func(cause result.Cause) bool { return cause.Word == word }); i >= 0 {
+		return c.Why[i]
+	}
+	return result.Cause{}
+}
+
+// denialText names the destinations' own policies that deny some requests, unless the change edits them. It can return "".
+func (v *diffView) denialText(matches func(*result.CallChange) bool) string {
+	var policies []string
+	for _, c := range v.worstFirst(matches) {
+		policy := causeWith(c, result.CauseOwnPolicy).Object
+		isEdited := func(id string) bool { return v.inputs[id] != nil && refName(v.inputs[id].Ref()) == refName(policy) }
+		if !policy.IsZero() && !slices.ContainsFunc(c.Causes, isEdited) {
+			policies = append(policies, refText(policy))
+		}
+	}
+	if len(policies) == 0 {
+		return ""
+	}
+	return "No rule of " + listText(distinct(policies), namedClients) + " allows the requests."
 }
 
 // printNeed writes how many of the proxies that receive a host are known to need it.

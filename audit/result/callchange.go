@@ -79,6 +79,8 @@ type CallChange struct {
 	BypassedGateway string `json:"bypassedGateway,omitempty"`
 	// True if ztunnel rejected the client's plaintext, and the client now uses mutual TLS. That does not count as admitted.
 	GainedMutualTLS bool `json:"gainedMutualTLS,omitempty"`
+	// True if the request only gains a route to a Service that the input lacks, so it is unknown whether it succeeds.
+	ToAssumedService bool `json:"toAssumedService,omitempty"`
 	// SecondFault is the reason why the request would still fail if the reported failure were repaired.
 	SecondFault OutcomeReason `json:"secondFault,omitempty"`
 	// True if the outcome changes only when all resources listed in "causes" are applied together.

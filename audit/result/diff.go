@@ -63,6 +63,11 @@ type Diff struct {
 	Result      GateResult   `json:"result,omitempty"` // passed, failed or incomplete, for exit code 0, 1 or 3
 	// The reasons for the result, in order: proven failures, deciding reasons, other unknowns, and a mere difference.
 	Reasons []DiffReason `json:"reasons,omitempty"`
+	// The edits that keep the change and make a failed check pass. Apply all of them, in order.
+	// A fix has no source if mesh-audit found no file in which the edit takes effect.
+	Repair []Fix `json:"repair,omitempty"`
+	// RepairNotes are sentences about the effect of the repair. Without one, they can give the reason.
+	RepairNotes []string `json:"-"`
 	// MemoryGrowth has every workload whose proxy needs more memory, except for assumed gateways.
 	MemoryGrowth []ProxyGrowth `json:"-"`
 	// AcceptCommand is the shell command that accepts the results. It is empty if they cannot be accepted.

@@ -52,6 +52,26 @@ func (f *Finder) Edits(c *result.Cause, at Site) []result.Fix {
 	return out
 }
 
+// Companions returns the edits that add what a route or client lacks: an export, an import, a subset or a ReferenceGrant.
+// Unlike Edits, it never guesses a port, moves a resource, adds a route or labels a namespace.
+func (f *Finder) Companions(c *result.Cause, at Site) []result.Fix {
+	s, svc := &site{f, at}, f.Service(at.Proxy, at.Host)
+	switch kind := c.Object.Kind; {
+	case kind == "VirtualService" && c.Field == "spec.exportTo":
+		return s.ofVirtualService(c)
+	case svc == nil || snapshot.HasVariable(at.Host):
+	case kind == "Sidecar":
+		return s.ofSidecar(c)
+	case c.Word == UnknownSubset && c.Object == svc.Ref:
+		return []result.Fix{NewRule(at.Proxy.View, svc, at.Cluster.Port, at.Cluster.Subset)}
+	case c.Word == UnknownSubset:
+		return s.ofRule(c)
+	case c.Word == "exportTo" && kind != "DestinationRule" && kind != "VirtualService":
+		return s.export(svc)
+	}
+	return s.grant(c)
+}
+
 func (s *site) edits(c *result.Cause) []result.Fix {
 	if c.Word == "gateway-cluster-filter" {
 		return s.referenceService()

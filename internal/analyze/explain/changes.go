@@ -38,14 +38,6 @@ func Failures(head *mesh.Mesh, audit *result.Audit, changes []result.CallChange)
 			continue
 		}
 		explained++
-		t := Target{
-			Scheme: c.Call.Protocol, Host: c.Call.Host, Port: c.Call.Port, Path: c.Call.Path, Method: c.Call.Method,
-			Header: http.Header{}, SNI: c.Call.SNI, ClientCert: c.Call.ClientCert,
-		}
-		t.Client, _ = netip.ParseAddr(c.Call.Client) // empty means any address
-		for name, value := range c.Call.Headers {
-			t.Header.Set(name, value)
-		}
 		source := dataplane.Source{Namespace: c.From.Namespace, Pod: c.From.Name}
 		if c.From.Cluster != head.LocalName() {
 			source.Cluster = c.From.Cluster
@@ -54,7 +46,7 @@ func Failures(head *mesh.Mesh, audit *result.Audit, changes []result.CallChange)
 		if pod == nil || pod.Name == "" { // the client is not in the input
 			continue
 		}
-		x := &explainer{mesh: head, ways: ways, causes: causes, caller: pod.Proxy(), target: t}
+		x := &explainer{mesh: head, ways: ways, causes: causes, caller: pod.Proxy(), target: targetOf(&c.Call)}
 		if c.Call.ByProxy {
 			c.Why = x.lostCalloutCauses(pod, &c.Call)
 			continue
@@ -78,6 +70,33 @@ func Failures(head *mesh.Mesh, audit *result.Audit, changes []result.CallChange)
 	return []result.Gap{{Kind: result.Unmodelled, Beside: true, Text: fmt.Sprintf(
 		"only the first %d of %d new failures include details, to limit the run time. "+
 			"For the details of another request, run kubectl mesh-audit explain on the changed manifests", explained, explained+skipped)}}
+}
+
+func targetOf(call *result.Call) Target {
+	t := Target{
+		Scheme: call.Protocol, Host: call.Host, Port: call.Port, Path: call.Path, Method: call.Method,
+		Header: http.Header{}, SNI: call.SNI, ClientCert: call.ClientCert,
+	}
+	t.Client, _ = netip.ParseAddr(call.Client) // empty means any address
+	for name, value := range call.Headers {
+		t.Header.Set(name, value)
+	}
+	return t
+}
+
+// Trace traces the request of a diff from one pod.
+func Trace(ways *follow.Follower, from *dataplane.Pod, call *result.Call) ([]follow.End, error) {
+	x := &explainer{mesh: ways.Network().Mesh, ways: ways, caller: from.Proxy(), target: targetOf(call)}
+	return x.trace()
+}
+
+// Companions returns the edits of cause.Finder.Companions for a failed request. The path must come from ways.Trace.
+func Companions(ways *follow.Follower, e *follow.End) (fixes []result.Fix) {
+	t, _ := explainerOf(ways, e).traced(e)
+	for _, c := range t.why(e) {
+		fixes = append(fixes, t.causes.Companions(&c, t.site())...)
+	}
+	return fixes
 }
 
 // setRequirements links each cause that is a rejected part of a route to the resource that must allow it.

@@ -38,7 +38,7 @@ var subsetEmpty = &Rule{
 			}
 			severity := result.SeverityError
 			lacksCluster := d.outcome.Flag == "NC" // a DNS service has none if the labels select no endpoint
-			if isDeployed && !lacksCluster { // and scaled to zero, or not ready
+			if isDeployed && !lacksCluster {       // and scaled to zero, or not ready
 				severity = result.SeverityWarning
 			}
 			f := result.Finding{

@@ -94,6 +94,9 @@ func (r runner) readAndAnalyze(ctx context.Context, e *settings.Environment, c *
 	}
 	c.unused = sides.Rendering.Unused
 	c.hasUnused = true
+	if e.HasSiblings {
+		c.files = filesOf(head)
+	}
 	o.Accepted = accept.Upgrade(o.Accepted, sides.Rendering.Replacements, o.Paths)
 	if head.Snapshot != nil {
 		o.Accepted = accept.UpgradeClients(o.Accepted, head.Snapshot.Workloads)
@@ -117,7 +120,9 @@ func (r runner) readAndAnalyze(ctx context.Context, e *settings.Environment, c *
 
 	d, err := r.around(head, o, func(o Options) (d *result.Diff, err error) {
 		if r.Reason == "" {
-			return Run(ctx, base, head, o)
+			d, err = Run(ctx, base, head, o)
+			c.repair = newRepairJob(base, head, o, d)
+			return d, err
 		}
 		c.Accepted, d, err = Accept(ctx, base, head, o, r.Reason)
 		accept.ScopeOf(ctx, e).Limit(c.Accepted)

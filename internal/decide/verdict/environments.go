@@ -70,6 +70,9 @@ func RunAll(ctx context.Context, p *settings.Plan, o PlanOptions) (*Outcome, err
 	}
 	r.analyzeForUnused(ctx, checks)
 	r.reportUnused(checks)
+	if err := r.addRepairs(ctx, checks); err != nil {
+		return nil, err
+	}
 	outcome, err := combine(checks, p.Skipped)
 	if err != nil || o.Reason == "" {
 		return outcome, err

@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -27,7 +28,7 @@ func (o Options) runHookPhases(ctx context.Context) (worst *result.Diff, _ error
 		if job != "" && !hasHookJob(head, job) {
 			continue
 		}
-		d, err := Run(ctx, base, head, phase)
+		d, err := Run(ctx, base, cmp.Or(repaired(head, o.repair), head), phase)
 		if err != nil {
 			return nil, err
 		}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/decide/accept"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
@@ -54,6 +56,9 @@ type Check struct {
 	paths       accept.Paths
 
 	conditionSource settings.ConditionSource
+
+	repair *repairJob       // nil unless requests fail
+	files  sets.Set[string] // of the head; nil if it was not read
 
 	parts     settings.Parts
 	unused    []render.UnusedFile

@@ -30,12 +30,21 @@ func (r runner) promotionWarnings(ctx context.Context, environment string, base,
 	})
 }
 
-// readPromotionSource reads an environment again, because its check skips unchanged manifests and keeps no mesh.
-// That check reports any error. The images are those of the base, which have already run.
+// readPromotionSource has the images of an environment's base, which have already run.
 func (r runner) readPromotionSource(ctx context.Context, name string) promotion.Environment {
+	base, head := r.readAgain(ctx, name)
+	if head == nil {
+		return promotion.Environment{}
+	}
+	return promotion.NewEnvironment(cmp.Or(name, "default"), base.Images(), head.Snapshot)
+}
+
+// readAgain reads an environment, because its check skips unchanged manifests and keeps no mesh. That check reports any error.
+// It returns nil instead of reading a cluster.
+func (r runner) readAgain(ctx context.Context, name string) (base, head *input.Mesh) {
 	e, err := r.plan.Environment(ctx, name, settings.Part{})
 	if err != nil || e.Sides.ReadsCluster() {
-		return promotion.Environment{}
+		return nil, nil
 	}
 	sides := &e.Sides
 	if r.Connect != nil {
@@ -43,9 +52,9 @@ func (r runner) readPromotionSource(ctx context.Context, name string) promotion.
 	}
 	sides.Loaded = func(*load.Result) {}
 	sides.Notef = func(string, ...any) {}
-	base, head, err := sides.Read(ctx)
+	base, head, err = sides.Read(ctx)
 	if err != nil || head.Snapshot == nil {
-		return promotion.Environment{}
+		return nil, nil
 	}
-	return promotion.NewEnvironment(cmp.Or(name, "default"), base.Images(), head.Snapshot)
+	return base, head
 }

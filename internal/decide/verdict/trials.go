@@ -165,6 +165,7 @@ func (o Options) repeat(ctx context.Context, t render.Trial, base, head *input.M
 		if base, head, err = sides.Read(ctx); err != nil {
 			return nil, nil, ctx.Err()
 		}
+		head = cmp.Or(repaired(head, o.repair), head)
 	}
 	if d, err = o.compare(ctx, base, head); errors.Is(err, ErrNoProxy) {
 		err = nil

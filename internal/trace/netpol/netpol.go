@@ -192,7 +192,9 @@ func selecting(policies map[string]policyIndex, pod *snapshot.Pod) (out []*polic
 // A policy that only allows DNS comes last.
 func (p *policy) distance(c *Connection) (distance int) {
 	hasRule := func(matches func(rule) bool) bool { return slices.ContainsFunc(p.rules, matches) }
-	isNotDNS := func(port networkingv1.NetworkPolicyPort) bool { return port.Port == nil || port.Port.IntValue() != dnsPort }
+	isNotDNS := func(port networkingv1.NetworkPolicyPort) bool {
+		return port.Port == nil || port.Port.IntValue() != dnsPort
+	}
 	if len(p.rules) > 0 && !hasRule(func(r rule) bool { return matchPorts(r.ports, c).verdict != Denied }) {
 		distance = 1
 		if !hasRule(func(r rule) bool { return slices.ContainsFunc(r.ports, isNotDNS) }) {

@@ -1,0 +1,123 @@
+package repair
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/generated"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
+)
+
+const undoesChange = "it would undo a part of the change"
+
+// isAcceptable is false for edits that nobody can copy, and for those that undo a part of the change.
+func (at *site) isAcceptable(fixes []result.Fix, edited *snapshot.Snapshot) bool {
+	for i := range fixes {
+		fix := &fixes[i]
+		key := inventory.KeyOf(fix.Object)
+		existing := generated.FindMeta(at.mesh(), key)
+		isAssumed := existing != nil && (existing.Placeholder() || existing.Provenance != nil)
+		if isAssumed || fix.Object.Cluster != "" || credential.HasMask(fix.YAML) || snapshot.HasVariable(fix.YAML) {
+			return false
+		}
+		before, changed, repaired := valuesOf(at.base, key), valuesOf(at.files.Mesh, key), valuesOf(edited, key)
+		restores := before.Difference(changed).Intersection(repaired).Len() > 0
+		removes := changed.Difference(before).Difference(repaired).Len() > 0
+		if restores || removes || at.replacesRemoved(fix) {
+			at.refuse(undoesChange)
+			return false
+		}
+	}
+	return true
+}
+
+// replacesRemoved reports a new resource that takes over from one that the change removes or edits, under another name.
+func (at *site) replacesRemoved(fix *result.Fix) bool {
+	return fix.Field == "" && slices.ContainsFunc(at.diff.Inputs, func(in result.Input) bool {
+		return in.Base.Kind == fix.Object.Kind && in.Base.Namespace == fix.Object.Namespace && slices.Contains(at.need.Causes, in.ID)
+	})
+}
+
+// valuesOf returns the scalars of a resource's spec and the namespaces of its exportTo annotation, each with its path.
+func valuesOf(snap *snapshot.Snapshot, key snapshot.Key) sets.Set[string] {
+	values, scalars := sets.New[string](), scalarsOf(snap.SpecOf(key))
+	if meta := generated.FindMeta(snap, key); meta != nil {
+		scalars[exportToAnnotation] = strings.Fields(strings.ReplaceAll(meta.Annotations[exportToAnnotation], ",", " "))
+	}
+	for path, list := range scalars {
+		for _, value := range list {
+			values.Insert(path + "=" + value)
+		}
+	}
+	return values
+}
+
+// scalarsOf groups the scalars of a value by their paths, without list indexes.
+func scalarsOf(value any) map[string][]string {
+	scalars := map[string][]string{}
+	var add func(path string, value any)
+	add = func(path string, value any) {
+		switch value := value.(type) {
+		case nil:
+		case fields:
+			for name, child := range value {
+				add(path+"."+name, child)
+			}
+		case []any:
+			for _, item := range value {
+				add(path, item)
+			}
+		default:
+			scalars[path] = append(scalars[path], fmt.Sprint(value))
+		}
+	}
+	add("", decoded(value))
+	return scalars
+}
+
+const exportToAnnotation = "networking.istio.io/exportTo"
+
+// decoded converts an API type to maps, lists and scalars.
+func decoded(value any) (plain any) {
+	text, _ := json.Marshal(value) // all values were decoded from manifests
+	_ = json.Unmarshal(text, &plain)
+	return plain
+}
+
+// access is a client's way to one port of a host.
+type access struct {
+	client, host string
+	port         int
+}
+
+// openedIn returns the access that an AuthorizationPolicy or NetworkPolicy denies in the base, but not in the head.
+func openedIn(d *result.Diff) sets.Set[access] {
+	opened, groups := sets.New[access](), d.ClientsByGroup()
+	for i := range d.Calls {
+		c := &d.Calls[i]
+		if !c.Admitted() && (c.Fate != result.CallWorks || c.Before.Reason != dataplane.BlockedByNetworkPolicy) {
+			continue
+		}
+		clients := groups[c.ClientGroup].Clients
+		if c.From.Kind == result.Router {
+			clients = []string{exampleClient(c)}
+		}
+		for _, client := range clients {
+			opened.Insert(access{client, c.Host, c.Call.Port})
+		}
+	}
+	return opened
+}
+
+// OpensOnlyNeeded reports whether the check with the edits shows no other access than the change and the failing clients need.
+func (p *Proposal) OpensOnlyNeeded(repaired *result.Diff) bool {
+	return p.opens.IsSuperset(openedIn(repaired))
+}

@@ -1,0 +1,78 @@
+package repair
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	"k8s.io/utils/ptr"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+)
+
+// allowConnection admits one application on one port, in a policy for only the pods that are isolated.
+func (at *site) allowConnection() []step {
+	l, isKnown := at.link()
+	block := at.end.Path.Last().Block
+	if !isKnown || block == nil {
+		return nil
+	}
+	isolated, peer, direction, side := l.to, l.from, "Ingress", "from"
+	if block.Egress {
+		isolated, peer, direction, side = l.from, l.to, "Egress", "to"
+	}
+	var own []*snapshot.NetworkPolicy
+	for _, ref := range block.Policies {
+		policy := snapshot.Find(at.mesh().NetworkPolicies, inventory.KeyOf(ref))
+		if policy != nil && at.selectsOnly(policy.Spec.PodSelector.MatchLabels, isolated) {
+			own = append(own, policy)
+		}
+	}
+	old, worked := at.earlierLink()
+	selector, peerSelector := at.selectorFor(isolated), at.selectorFor(peer)
+	switch {
+	case worked && old.port == l.port:
+		return at.refuse(removesAccess)
+	case worked && !block.Egress:
+		return followNetworkPort(own, l, old.port)
+	case worked:
+		return nil
+	case selector == nil || peerSelector == nil:
+		return at.refuse("no labels select only " + nameOf(l.from) + " and " + nameOf(l.to))
+	}
+	source := fields{"podSelector": fields{"matchLabels": peerSelector}}
+	if peer.Namespace != isolated.Namespace {
+		source["namespaceSelector"] = fields{"matchLabels": fields{corev1.LabelMetadataName: peer.Namespace}}
+	}
+	rule, list := listOf(fields{side: []fields{source}, "ports": []fields{{"port": l.port}}}), strings.ToLower(direction)
+	object := result.Ref{Kind: "NetworkPolicy", Namespace: isolated.Namespace, Name: l.name() + "-" + list, Source: block.Policies[0].Source}
+	fix := newResource("networking.k8s.io/v1", object,
+		"podSelector: "+flow(fields{"matchLabels": selector}), "policyTypes: ["+direction+"]", list+":", rule)
+	if i := slices.IndexFunc(own, func(p *snapshot.NetworkPolicy) bool { return at.files.canEdit(p.Ref()) }); i >= 0 {
+		fix = result.Fix{Object: own[i].Ref(), Field: "spec." + list, YAML: rule}
+	}
+	s := at.opening(l)
+	s.fixes = []result.Fix{fix}
+	return []step{s}
+}
+
+// followNetworkPort adds a server's new target port to the ingress rules that list its old one.
+func followNetworkPort(policies []*snapshot.NetworkPolicy, l link, old int) []step {
+	s := movedPort(l, old)
+	isOld := func(p networkingv1.NetworkPolicyPort) bool {
+		return p.Port != nil && p.Port.IntValue() == old && ptr.Deref(p.Protocol, corev1.ProtocolTCP) == corev1.ProtocolTCP
+	}
+	for _, policy := range policies {
+		for i, rule := range policy.Spec.Ingress {
+			if slices.ContainsFunc(rule.Ports, isOld) {
+				field := fmt.Sprintf("spec.ingress[%d].ports", i)
+				s.fixes = append(s.fixes, result.Fix{Object: policy.Ref(), Field: field, YAML: listOf(fields{"port": l.port})})
+			}
+		}
+	}
+	return []step{s}
+}

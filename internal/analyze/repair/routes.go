@@ -1,0 +1,198 @@
+package repair
+
+import (
+	"fmt"
+	"net/netip"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/explain"
+	"github.com/mesh-audit/mesh-audit/internal/load/generated"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/trace/follow"
+)
+
+// companions returns the exports, imports, subsets and ReferenceGrants that a request lacks.
+func (at *site) companions() (steps []step) {
+	proxy := at.end.Last().Proxy // that lacks the configuration
+	if first := &at.end.Rounds[0]; first.Branch.Outcome.Fate == calls.PassedOn {
+		proxy = first.Proxy
+	}
+	for _, fix := range explain.Companions(at.ways, at.end) {
+		s := step{fixes: []result.Fix{at.withAllSubsets(fix)}}
+		if fix.Object.Kind == "Service" || fix.Object.Kind == "ServiceEntry" {
+			s.note = fmt.Sprintf("It exports %s %s/%s to namespace %s.", fix.Object.Kind, fix.Object.Namespace, fix.Object.Name, proxy.Namespace)
+		}
+		isImportForOthers := slices.ContainsFunc(at.need.MissingImports, func(f result.Fix) bool { return f.Object == fix.Object })
+		completesRoute := fix.Object.Kind == "DestinationRule" || fix.Object.Kind == "ReferenceGrant"
+		isReal := !at.client.Placeholder() && !proxy.Pod.Placeholder()
+		isNeeded := at.need.isKnown || isImportForOthers || proxy.Kind == mesh.RouterProxy // a gateway needs the backends of its routes
+		if completesRoute || isReal && isNeeded {
+			steps = append(steps, s)
+		}
+	}
+	return steps
+}
+
+// withAllSubsets replaces a new DestinationRule with that of lint, which has the subsets of every route.
+func (at *site) withAllSubsets(fix result.Fix) result.Fix {
+	for i := range at.diff.Findings.New {
+		for _, other := range at.diff.Findings.New[i].Fix {
+			if fix.Object.Kind == "DestinationRule" && fix.Field == "" && other.Field == "" && other.Object == fix.Object {
+				return other
+			}
+		}
+	}
+	return fix
+}
+
+// registerHost declares an external host and port for the client's namespace. A TCP port without addresses would open every host.
+func (at *site) registerHost() []step {
+	host, port, view := strings.ToLower(at.need.Call.Host), at.need.Call.Port, at.client.Proxy().View
+	protocol := map[string]string{"http": "HTTP", "https": "TLS", "tls": "TLS", "grpcs": "TLS", "grpc": "GRPC"}[at.need.Call.Protocol]
+	_, notAddress := netip.ParseAddr(host)
+	isBlocked := at.end.Path.Outcome.Reason == dataplane.RegistryOnly && at.end.Last().Proxy == at.client.Proxy()
+	if !isBlocked || !at.need.isKnown || notAddress == nil || protocol == "" || at.client.Placeholder() || at.client.Cluster != "" {
+		return nil
+	}
+	// Another team's private entry for the host is no reason to share its other hosts and ports.
+	isPrivateCopy := func(svc *mesh.Service) bool {
+		isPlain := svc.Entry != nil && len(svc.Entry.Spec.GetEndpoints())+len(svc.Selector) == 0
+		return isPlain && svc.Namespace != at.client.Namespace && slices.Equal(svc.Entry.Spec.GetExportTo(), []string{"."})
+	}
+	for _, svc := range view.Services {
+		if svc.Host == host && !isPrivateCopy(svc) {
+			return nil
+		} else if svc.Host != host && snapshot.Nearly(svc.Host, host) {
+			return at.refuse(host + " might be a misspelling of " + svc.Host)
+		}
+	}
+	if slices.ContainsFunc(at.need.Why, func(c result.Cause) bool { return c.Word == result.CauseSimilarName }) {
+		return nil
+	}
+	if at.need.Fate != result.CallUnreachable || at.before() != nil {
+		return at.refuse(removesAccess)
+	}
+	object := result.Ref{Kind: "ServiceEntry", Namespace: at.client.Namespace, Name: strings.ReplaceAll(host, ".", "-")}
+	object.Source = at.need.Declaration.Object.Source
+	fix := newResource("networking.istio.io/v1", object, "hosts: "+flow([]string{host}), `exportTo: ["."]`, "resolution: DNS",
+		fmt.Sprintf("ports: [{number: %d, name: %s, protocol: %s}]", port, strings.ToLower(protocol), protocol))
+	return []step{{fixes: []result.Fix{fix}, note: fmt.Sprintf("It lets namespace %s reach %s on port %d.", at.client.Namespace, host, port)}}
+}
+
+// dropCanary stops routing to a destination whose workload the change deletes, and does not replace.
+func (at *site) dropCanary() (steps []step) {
+	reason := at.end.Path.Outcome.Reason
+	if reason != dataplane.NoHealthyUpstream && reason != dataplane.NoCluster {
+		return nil
+	}
+	old := at.before()
+	if old == nil {
+		return nil
+	}
+	for i := range old.ends {
+		end := &old.ends[i]
+		if server := end.Path.Last().Flow.At; server != nil && at.isRetired(server) {
+			steps = append(steps, at.dropDestination(old, end)...)
+		}
+	}
+	return steps
+}
+
+func (at *site) isRetired(server *dataplane.Pod) bool {
+	isSame := func(p *dataplane.Pod) bool { return nameOf(p) == nameOf(server) }
+	isSuccessor := func(p *dataplane.Pod) bool {
+		isNew := !slices.ContainsFunc(at.baseWays.Network().Pods(), func(old *dataplane.Pod) bool { return nameOf(old) == nameOf(p) })
+		return isNew && !p.Placeholder()
+	}
+	return !slices.ContainsFunc(at.ways.Network().Pods(), func(p *dataplane.Pod) bool {
+		return p.Namespace == server.Namespace && (isSame(p) || isSuccessor(p))
+	})
+}
+
+// dropDestination returns a step for each VirtualService or HTTPRoute that routes to the backend of a path in the base.
+func (at *site) dropDestination(old *site, end *follow.End) (steps []step) {
+	backend, view := end.Path.Backend(), old.client.Proxy().View
+	retired := map[result.Ref][]any{} // the destinations as they are written, by route
+	var routes []result.Ref
+	for _, vs := range view.VirtualServices {
+		for i, route := range vs.Spec.GetHttp() {
+			for j, to := range route.GetRoute() {
+				if to.GetDestination().GetSubset() != backend.Subset || view.ResolveHost(to.GetDestination().GetHost(), vs.Namespace) != backend.Host {
+					continue
+				}
+				object, field := vs.Destination("http", i, j)
+				rules, list := routeFields(object)
+				var rule, index int
+				_, err := fmt.Sscanf(field, "spec."+rules+"[%d]."+list+"[%d]", &rule, &index)
+				if err != nil {
+					continue
+				}
+				if retired[object] == nil {
+					routes = append(routes, object)
+				}
+				spec := decoded(at.base.SpecOf(inventory.KeyOf(object)))
+				retired[object] = append(retired[object], listAt(listAt(spec, rules)[rule], list)[index])
+			}
+		}
+	}
+	for _, object := range routes {
+		if fixes := at.withoutDestinations(inventory.KeyOf(object), retired[object], backend.Subset != ""); len(fixes) > 0 {
+			steps = append(steps, step{fixes: fixes, note: "It stops routing to " + nameOf(end.Path.Last().Flow.At) + ", which the change removes."})
+		}
+	}
+	return steps
+}
+
+// routeFields returns the names of a resource's list of rules, and of each rule's list of destinations.
+func routeFields(route result.Ref) (rules, destinations string) {
+	if route.Kind == "VirtualService" {
+		return "http", "route"
+	}
+	return "rules", "backendRefs"
+}
+
+func listAt(mapping any, key string) []any {
+	parent, _ := mapping.(fields)
+	list, _ := parent[key].([]any)
+	return list
+}
+
+// withoutDestinations removes destinations from the rules that have another one. A rule for only a subset is removed as a whole.
+func (at *site) withoutDestinations(key snapshot.Key, retired []any, isSubset bool) (fixes []result.Fix) {
+	meta := generated.FindMeta(at.mesh(), key)
+	if meta == nil {
+		return nil
+	}
+	name, list := routeFields(meta.Ref())
+	rules := listAt(decoded(at.mesh().SpecOf(key)), name)
+	var keptRules []any
+	for i, rule := range rules {
+		all := listAt(rule, list)
+		kept := slices.DeleteFunc(slices.Clone(all), func(to any) bool {
+			return slices.ContainsFunc(retired, func(other any) bool { return reflect.DeepEqual(to, other) })
+		})
+		if len(kept) == 0 && len(all) > 0 && isSubset {
+			continue
+		}
+		keptRules = append(keptRules, rule)
+		if len(kept) == 0 || len(kept) == len(all) {
+			continue
+		}
+		if len(kept) == 1 {
+			delete(kept[0].(fields), "weight")
+		}
+		rule.(fields)[list] = kept
+		fixes = append(fixes, result.Fix{Object: meta.Ref(), Field: fmt.Sprintf("spec.%s[%d]", name, i), YAML: list + ":\n" + listOf(kept...)})
+	}
+	if len(keptRules) < len(rules) && len(keptRules) > 0 {
+		return []result.Fix{{Object: meta.Ref(), Field: "spec", YAML: name + ":\n" + listOf(keptRules...)}}
+	}
+	return fixes
+}

@@ -1,0 +1,139 @@
+package plugin_test
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+)
+
+var sourceLocation = regexp.MustCompile(` \(\S+:\d+\)`)
+
+// failedReport returns the text of a failed check on one line, without the locations.
+func failedReport(t *testing.T, before, after string) string {
+	t.Helper()
+	status, output := diffManifests(t, registryOnlyMesh+before, registryOnlyMesh+after, "--fail-on", "unreachable")
+	if status != 1 {
+		t.Fatalf("exit status %d, want 1\n%s", status, output)
+	}
+	return sourceLocation.ReplaceAllString(strings.Join(strings.Fields(output), " "), "")
+}
+
+func workerCalling(url string) string { return workerKinds["Deployment"](withEnv("URL", url)) }
+
+func stockPolicy(rules ...string) string {
+	return meshtest.Object("AuthorizationPolicy", "data/stock", "selector: {matchLabels: {app: stock}}",
+		"rules: ["+strings.Join(rules, ", ")+"]")
+}
+
+func ruleFor(account, operation string) string {
+	return "{from: [{source: {serviceAccounts: [shop/" + account + "]}}], to: [{operation: {" + operation + "}}]}"
+}
+
+func TestRepairCopiesSuitableConditions(t *testing.T) {
+	admin := "{from: [{source: {serviceAccounts: [shop/admin]}}]}"
+	health, api := ruleFor("probe", "methods: [GET], paths: [/healthz]"), ruleFor("web", "paths: [/api/*]")
+	for name, c := range map[string]struct{ policy, want string }{
+		"not an administrator's": {stockPolicy(admin, ruleFor("web", "methods: [GET]")), `operation: \{methods: \[GET\], ports`},
+		"fewest methods":         {stockPolicy(ruleFor("a", "methods: [GET, PUT]"), ruleFor("b", "methods: [GET]")), `methods: \[GET\], ports`},
+		"the only paths":         {stockPolicy(api), `operation: \{paths: \[/api/\*\], ports`},
+		"not a probe's":          {stockPolicy(health, ruleFor("web", "methods: [GET, PUT]")), `methods: \[GET, PUT\], ports`},
+		"no rule suits":          {stockPolicy(health, api), `No repair is proposed, because it is not clear which`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			expectText(t, failedReport(t, c.policy, c.policy+workerCalling("http://stock.data")), c.want)
+		})
+	}
+}
+
+func TestRepairIsNeverTooWide(t *testing.T) {
+	worker := workerCalling("http://stock.data")
+	everything := meshtest.Object("AuthorizationPolicy", "data/all", "rules: [{from: [{source: {namespaces: [tools]}}]}]")
+	unnamed := strings.Replace(worker, "serviceAccountName: worker", "serviceAccountName: default", 1)
+	entry := meshtest.Object("ServiceEntry", "shop/rates", "hosts: [api.currency.example.com], resolution: DNS",
+		"ports: [{number: 443, name: tls, protocol: TLS}]")
+	for name, c := range map[string]struct {
+		before, added string
+		want          []string
+	}{
+		"policy of a namespace": {everything, worker, []string{`name: worker-to-stock-`, `selector: \{matchLabels: \{app: stock\}\}`}},
+		"default account": {everything + stockPolicy(ruleFor("web", "methods: [GET]")), unnamed,
+			[]string{`No rule of AuthorizationPolicy data/stock allows`, `uses the default service account`, `!To keep`}},
+		"misspelled host": {entry, workerCalling("https://api.curency.example.com"), []string{`might be a misspelling`, `!To keep`}},
+		"TCP host":        {"", workerCalling("postgres://db.example.com:5432"), []string{`!To keep`}},
+	} {
+		t.Run(name, func(t *testing.T) { expectText(t, failedReport(t, c.before, c.before+c.added), c.want...) })
+	}
+}
+
+func TestRepairExportsRouteToItsGateway(t *testing.T) {
+	gateway := meshtest.GatewayWorkload("ops/ingress") + meshtest.Object("Service", "ops/ingress", "type: LoadBalancer",
+		"selector: {app: ingress}, ports: [{name: http, port: 80, targetPort: 8080}]") +
+		meshtest.Object("Gateway", "ops/public", "selector: {app: ingress}",
+			"servers: [{port: {number: 80, name: http, protocol: HTTP}, hosts: ['*']}]")
+	route := meshtest.Object("VirtualService", "shop/site", "hosts: [shop.example.com], gateways: [ops/public], exportTo: [.]",
+		"http: [{route: [{destination: {host: web}}]}]")
+	expectText(t, failedReport(t, gateway, gateway+route),
+		`The check passes with it. Add this to spec.exportTo of VirtualService shop/site: - ops`)
+}
+
+func TestRepairRemovesRouteOfDeletedCanary(t *testing.T) {
+	routes := meshtest.Object("DestinationRule", "data/stock", "host: stock",
+		"subsets: [{name: v1, labels: {version: v1}}, {name: v2, labels: {version: v2}}]") +
+		meshtest.Object("VirtualService", "data/stock", "hosts: [stock], http: [{match: [{headers: {canary: {exact: 'on'}}}], "+
+			"route: [{destination: {host: stock, subset: v2}}]}, {route: [{destination: {host: stock, subset: v1}}]}]") +
+		workerCalling("http://stock.data")
+	canary := meshtest.Workload{Name: "data/stock-v2"}.String()
+	expectText(t, failedReport(t, routes+canary, routes), `http: - route: \[\{destination: \{host: stock, subset: v1\}\}\] Proxy`)
+	expectText(t, failedReport(t, routes+canary, routes+meshtest.Workload{Name: "data/stock-v3"}.String()), `!To keep`)
+}
+
+func TestBlockedConnectionNamesOwnPolicyFirst(t *testing.T) {
+	policy := func(name, selector, rule string) string {
+		return customResource("networking.k8s.io/v1", "NetworkPolicy", name,
+			"podSelector: {"+selector+"}, policyTypes: [Egress], egress: ["+rule+"]")
+	}
+	mesh := registryOnlyMesh + workerCalling("http://stock.data") +
+		policy("shop/allow-dns", "", "{ports: [{port: 53, protocol: UDP}, {port: 53}]}") +
+		policy("shop/istiod", "", "{ports: [{port: 15012}]}")
+	first := regexp.MustCompile(`NetworkPolicy shop/(\S+)`)
+	for manifests, want := range map[string]string{
+		mesh: "istiod",
+		mesh + policy("shop/worker", "matchLabels: {app: worker}", "{ports: [{port: 5432}]}"): "worker",
+	} {
+		output := outputOf(t, manifests, "explain", "shop/worker", "http://stock.data")
+		if got := first.FindStringSubmatch(output); got == nil || got[1] != want {
+			t.Errorf("want NetworkPolicy shop/%s first\n%s", want, output)
+		}
+	}
+}
+
+func TestRemovedHostAsksForConfirmation(t *testing.T) {
+	old := httpServer("data/old")
+	client := workerCalling("http://old.data")
+	expectText(t, failedReport(t, old, ""), `old.data \(no known client\)`, `Next: No client is known .* accept the change`)
+	expectText(t, failedReport(t, old+client, client), `The old address is still used by Deployment shop/worker`, `!No client is known`)
+}
+
+func TestSubsetWithoutEndpointsIsDefined(t *testing.T) {
+	mesh := registryOnlyMesh +
+		meshtest.Object("ServiceEntry", "shop/rates", "hosts: [rates.example], resolution: DNS",
+			"ports: [{number: 80, name: http, protocol: HTTP}]") +
+		meshtest.Object("VirtualService", "shop/rates", "hosts: [rates.example]",
+			"http: [{route: [{destination: {host: rates.example, subset: a}}]}]") +
+		meshtest.Object("DestinationRule", "shop/rates", "host: rates.example, subsets: [{name: a, labels: {version: v1}}]")
+	expectText(t, outputOf(t, mesh, "lint"), `error\[MA1006\].*version=v1`, `!MA1004`)
+	expectText(t, outputOf(t, mesh, "explain", "shop/web", "http://rates.example"), `no endpoint has the labels of subset a`, `!no subset`)
+}
+
+func TestRouteToAssumedServiceIsNoSuccess(t *testing.T) {
+	gateway := meshtest.Object("Gateway", "edge/public", "selector: {istio: ingressgateway}",
+		"servers: [{port: {number: 80, name: http, protocol: HTTP}, hosts: ['*']}]")
+	route := meshtest.Object("VirtualService", "shop/web", "hosts: [shop.example.com], gateways: [edge/public]",
+		"http: [{route: [{destination: {host: web.other.svc.cluster.local, port: {number: 80}}}]}]")
+	for _, format := range []string{"text", "markdown", "github", "html"} {
+		_, output := diffManifests(t, gateway, gateway+route, "-o", format)
+		expectText(t, output, `now routed to assumed Services`, `!now succeed`)
+	}
+}
