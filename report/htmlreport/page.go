@@ -24,8 +24,9 @@ type Page struct {
 	Verdict     Message
 	Summary     string // continues the verdict below the heading; may be empty
 	Alerts      []Message
-	Next        string // the next step; may be empty
-	NextCommand string // follows Next; may be empty
+	Next        string    // the next step; may be empty
+	NextCommand string    // follows Next; may be empty
+	NextEdits   []Listing // follow Next, and are always open
 	Digests     []Digest
 	Stats       []Stat
 	Sections    []Section
