@@ -22,7 +22,9 @@ const (
 	// unmaskedRelease has a credential in every field that can have one. Each contains the word planted.
 	unmaskedRelease = compatDir + "be0c01d6/"
 	plantedMesh     = unmaskedRelease + "credentials.yaml"
-	planted         = "PLANTED"
+	// earlierMasksMesh has the credentials that its release showed, and ordinary values that it masked.
+	earlierMasksMesh = compatDir + "2229a98f/masks.yaml"
+	planted          = "PLANTED"
 )
 
 func inTempDir(t *testing.T, name, text string) string {
@@ -81,6 +83,17 @@ func TestNoOutputHasACredential(t *testing.T) {
 		"diff --base IN --head " + rotated + " --fail-on lost --accepted OUT --accept rotated",
 		"diff --base " + unmaskedRelease + "credentials.json --head " + rotated + " --all --report-dir OUT",
 		"verify web -n shop -f IN --config-dump ../testdata/verify/cart.json",
+	}
+	earlier := readText(t, earlierMasksMesh)
+	mistyped := inTempDir(t, "mistyped.yaml", strings.Replace(earlier, "[{name: x-team, value: PLANTED-old-42}]", "team=PLANTED-old-42", 1))
+	otherKeys := inTempDir(t, "other.yaml", strings.ReplaceAll(earlier, "-old-", "-new-"))
+	patched := repository{"kustomization.yaml": "patches:\n- patch: |\n    kind: Service\n    spec: {a: PLANTED\n"}.write(t, t.TempDir())
+	for _, command := range []string{
+		"snapshot -f MESH -o OUT/mesh.snap", "snapshot -f " + compatDir + "2229a98f/masks.snap -o OUT/mesh.snap", "access -f MESH -o json",
+		"diff MESH " + otherKeys + " --all --report-dir OUT", "diff MESH " + mistyped + " -o json", "lint -f " + patched,
+		"test --write cart.shop --write-failing -f MESH", "explain shop/web http://cart.shop/hooks/PLANTED-old-x4Zt9Lw2Vb8N -f MESH -v",
+	} {
+		commands = append(commands, strings.Replace(command, " MESH", " "+earlierMasksMesh, 1))
 	}
 	leak := regexp.MustCompile(`(?i).{0,80}` + planted + `.{0,40}`)
 	for i, input := range []string{plantedMesh, unmaskedRelease + "credentials.snap"} {
@@ -142,22 +155,25 @@ func TestCompatUnmaskedFiles(t *testing.T) {
 }
 
 // outcomes returns what the commands decide about a mesh and a change, without any names or values.
-func outcomes(t *testing.T, base, head, header string, values []string) (list []string) {
+func outcomes(t *testing.T, base, head string, requests [][]string) (list []string) {
 	t.Helper()
 	_, size, _ := run(t, "scope", "-f", base, "-o", "jsonpath={.mesh.totals.bytes}")
 	_, rules, _ := run(t, "lint", "-f", base, "-o", "jsonpath={.findings[*].rule}")
 	status, _, _ := run(t, "diff", base, head, "--fail-on", "lost,admitted,rerouted")
 	list = []string{"size " + size, "lint " + rules, fmt.Sprint("diff ", status)}
-	for _, value := range values {
-		status, _, _ = run(t, "explain", "shop/web", "http://cart.shop/", "-H", header+": "+value, "-f", base)
-		list = append(list, fmt.Sprint(value, " ", status))
+	for _, request := range requests {
+		status, _, _ = run(t, append([]string{"explain", "shop/web", "-f", base}, request...)...)
+		list = append(list, fmt.Sprint("explain ", status))
 	}
 	return list
 }
 
-// The same mesh with an ordinary header of the same length is not masked, so it has the expected results.
+// The same mesh with a standard header and ordinary paths of the same length is not masked, so it has the expected results.
 func TestMaskingChangesNoResult(t *testing.T) {
-	const masked, ordinary = "x-api-key", "x-any-tag"
+	masked := strings.NewReplacer("NAME", "x-api-token", "ONE", "q7x4Zt9Lw2Vb8Nc5",
+		"UPPER", "Q7X4ZT9LW2VB8NC5", "TWO", "p3y8Ws2Mq7Xc4Bn9", "START", "q7x")
+	ordinary := strings.NewReplacer("NAME", "accept-tags", "ONE", "Ordersofthisday1",
+		"UPPER", "ORDERSOFTHISDAY1", "TWO", "Paymentsofaweek2", "START", "Ord")
 	app, _, _ := strings.Cut(readText(t, plantedMesh), "---\napiVersion: networking.istio.io")
 	random := rand.New(rand.NewPCG(3, 4))
 	pick := func(list ...string) string { return list[random.IntN(len(list))] }
@@ -179,23 +195,50 @@ func TestMaskingChangesNoResult(t *testing.T) {
 			"  rules: [{to: [{operation: {ports: ['8080']}}], when: [{key: 'request.headers[NAME]', " + pick("values", "values", "notValues") +
 			": ['" + wildcard() + "', '" + wildcard() + "']}]}]\n"
 	}
+	path := func() string { return "/in/" + pick("ONE", "ONE", "UPPER", "TWO") }
+	pathRoute := func() string {
+		uri := pick("exact: "+path(), "prefix: "+path(), "prefix: /in/START", "regex: '/in/[a-zA-Z0-9]+'", "regex: '/in/[A-Z0-9]+'")
+		rewrite := pick("", "rewrite: {uri: "+path()+"}, ", `rewrite: {uriRegexRewrite: {match: '^/in/(\w+)$', rewrite: '/to/\1'}}, `)
+		return "---\napiVersion: networking.istio.io/v1\nkind: VirtualService\nmetadata: {name: cart, namespace: shop}\nspec:\n" +
+			"  hosts: [cart]\n  http:\n  - {match: [{uri: {" + uri + "}, ignoreUriCase: " + pick("true", "false") + "}], " + rewrite +
+			"route: [{destination: {host: cart}}]}\n  - {directResponse: {status: 503}}\n"
+	}
+	pathPolicy := func() string {
+		return "---\napiVersion: security.istio.io/v1\nkind: AuthorizationPolicy\nmetadata: {name: cart, namespace: shop}\nspec:\n" +
+			"  selector: {matchLabels: {app: cart}}\n  rules: [{to: [{operation: {paths: ['" + path() + "', '" +
+			pick(path()+"*", "/to/ONE", "/in/START*") + "']}}]}]\n"
+	}
 	distinct := map[string]bool{}
-	for range 16 {
+	for i := range 32 {
+		if i == 16 {
+			route, policy = pathRoute, pathPolicy
+		}
 		routes, rules := route(), policy()
 		base, head := app+routes+rules, app+pick(routes, route())+pick(rules, policy(), policy())
-		sent := []string{value(), value() + "x"}
-		write := func(text, header string) string {
-			return inTempDir(t, "mesh.yaml", strings.ReplaceAll(text, "NAME", header))
+		values := []string{value(), value() + "x"}
+		sent := func(names *strings.Replacer) [][]string {
+			return [][]string{
+				{names.Replace("http://cart.shop/in/ONE"), "-H", names.Replace("NAME: " + values[0])},
+				{names.Replace("http://cart.shop/in/UPPER"), "-H", names.Replace("NAME: " + values[1])},
+			}
 		}
-		want := outcomes(t, write(base, ordinary), write(head, ordinary), ordinary, sent)
+		write := func(text string, names *strings.Replacer) string {
+			return inTempDir(t, "mesh.yaml", names.Replace(text))
+		}
+		want := outcomes(t, write(base, ordinary), write(head, ordinary), sent(ordinary))
 		distinct[want[2]] = true
 		maskedBase, maskedHead := write(base, masked), write(head, masked)
-		if got := outcomes(t, maskedBase, maskedHead, masked, sent); !slices.Equal(got, want) {
+		if got := outcomes(t, maskedBase, maskedHead, sent(masked)); !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q for\n%s\nand\n%s", got, want, base[len(app):], head[len(app):])
 		}
-		got := outcomes(t, snapshotFile(t, maskedBase), maskedHead, masked, sent)
+		got := outcomes(t, snapshotFile(t, maskedBase), maskedHead, sent(masked))
 		if got[2] == fmt.Sprint("diff ", noVerdict) && base != head { // a new pattern can need a value that only the snapshot had
 			got[2] = want[2]
+		}
+		for j := 3; j < len(got) && strings.Contains(base, "ignoreUriCase: true"); j++ {
+			if got[j] == fmt.Sprint("explain ", noVerdict) { // a mask does not show whether a request has its value in another case
+				got[j] = want[j]
+			}
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("with a snapshot, got %q, want %q for\n%s\nand\n%s", got, want, base[len(app):], head[len(app):])

@@ -25,7 +25,7 @@ A snapshot contains only the data that the analysis needs:
 - The specs of Istio resources, including EnvoyFilters and WasmPlugins, with credentials masked.
 - Istio's annotations, and the environment variables that affect proxy configuration.
 - The hosts and ports of the services that workloads name, without the surrounding values.
-- The mesh configuration, with access tokens, certificates and header values masked.
+- The mesh configuration, with credentials and certificates masked.
 
 It never contains Secrets. Only you can read a new file.`
 

@@ -21,6 +21,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/input"
 	"github.com/mesh-audit/mesh-audit/internal/model/injector"
 	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
@@ -127,6 +128,10 @@ func (f *testFlags) run(ctx context.Context, g *global, files []string) error {
 	in, err := f.input.mesh(ctx, g)
 	if err != nil {
 		return err
+	}
+	if slices.ContainsFunc(list, expect.Call.HasMask) { // an earlier release masked values that are now readable
+		_, earlier := in.Snapshot.MaskedAs(snapshot.MaskedFormat)
+		in.Snapshot.Credentials = in.Snapshot.Credentials.With(earlier)
 	}
 	m := audit.Open(in.Snapshot)
 	followed := explain.NewCalls(m)

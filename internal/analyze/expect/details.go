@@ -164,13 +164,17 @@ func likeURL(want *string, have string) *string {
 	if want == nil {
 		return nil
 	}
-	return new(credential.MaskLike(*want, have))
+	if credential.AreAlike(*want, have) {
+		return &have
+	}
+	return new(credential.MaskQuery(credential.MaskLike(*want, have)))
 }
 
 func (m *mismatches) headers(label string, want map[string]string, absent []string, have map[string]string) {
 	for _, name := range slices.Sorted(maps.Keys(want)) {
 		actual := have[strings.ToLower(name)]
-		if want[name] != anyCredential || actual == "" {
+		isExpected := want[name] == anyCredential && actual != "" || credential.AreAlike(want[name], actual)
+		if !isExpected {
 			equal(m, label+name, new(credential.MaskHeader(name, credential.MaskLike(want[name], actual))), actual)
 		}
 	}

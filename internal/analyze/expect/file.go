@@ -250,6 +250,9 @@ func readCall(node *yaml.Node) (c Call, err error) {
 	return c, nil
 }
 
+// HasMask reports whether the request has a mask instead of a value.
+func (c Call) HasMask() bool { return credential.HasMask(fmt.Sprint(c.Call, c.Headers)) }
+
 // asked is the call in one line.
 func (c *Call) asked() string {
 	words := []string{c.From, c.Method, credential.MaskQuery(c.Call)}

@@ -18,42 +18,30 @@ var pathSegment = regexp.MustCompile(`[^.\[\]]+`)
 // addFingerprints identifies each finding inside a list by the content of its field, because the index can change.
 // Baselines store the result, so its computation must not change.
 func addFingerprints(snap *snapshot.Snapshot, findings []*finding) {
-	objects := map[result.Ref]any{}
+	objects := map[result.Ref][]any{}
 	for _, f := range findings {
 		if !listIndex.MatchString(f.Field) {
 			continue
 		}
 		if _, isDecoded := objects[f.Object]; !isDecoded {
-			objects[f.Object] = decodedObject(snap, f.Object)
+			objects[f.Object] = decodedObjects(snap, f.Object)
 		}
-		if value := valueInList(objects[f.Object], f.Field); value != nil {
+		if value := valueInList(objects[f.Object][0], f.Field); value != nil {
 			field := listIndex.ReplaceAllString(f.Field, "")
 			f.Fingerprint = effect.Digest(field, value, f.subjects)
-			if plain := unmasked(value, snap.OfCluster(f.Object.Cluster).Credentials); plain != nil {
-				f.unmaskedFingerprint = effect.Digest(field, plain, f.subjects)
+			for _, earlier := range objects[f.Object][1:] {
+				f.earlierFingerprints = append(f.earlierFingerprints, effect.Digest(field, valueInList(earlier, f.Field), f.subjects))
 			}
 		}
 	}
 }
 
-// unmasked returns generic JSON with its real credentials, or nil if it has none that are known.
-func unmasked(value any, known *credential.Known) (plain any) {
-	if !known.HasValues() {
-		return nil
-	}
-	text, _ := json.Marshal(value) // it came from JSON
-	if json.Unmarshal(known.RevealJSON(text), &plain) != nil {
-		return nil
-	}
-	return plain
-}
-
-// withMaskedFingerprints converts the fingerprints of a baseline from a release that did not mask credentials.
+// withMaskedFingerprints converts the fingerprints of a baseline from a release with other masks, or none.
 func withMaskedFingerprints(baseline []result.Finding, list []*finding) []result.Finding {
 	masked := map[string]string{}
 	for _, f := range list {
-		if f.unmaskedFingerprint != "" {
-			masked[f.unmaskedFingerprint] = f.Fingerprint
+		for _, earlier := range f.earlierFingerprints {
+			masked[earlier] = f.Fingerprint
 		}
 	}
 	baseline = slices.Clone(baseline)
@@ -63,15 +51,25 @@ func withMaskedFingerprints(baseline []result.Finding, list []*finding) []result
 	return baseline
 }
 
-// decodedObject returns a resource's spec field as generic JSON, or nil.
-func decodedObject(snap *snapshot.Snapshot, ref result.Ref) any {
-	key := snapshot.Key{Kind: ref.Kind, Namespace: ref.Namespace, Name: ref.Name}
-	text, err := json.Marshal(snap.OfCluster(ref.Cluster).SpecOf(key))
-	var spec any
-	if err != nil || json.Unmarshal(text, &spec) != nil {
-		return nil
+// decodedObjects returns a resource's spec field as generic JSON, followed by its forms without masks and with those of format 19.
+func decodedObjects(snap *snapshot.Snapshot, ref result.Ref) (forms []any) {
+	cluster := snap.OfCluster(ref.Cluster)
+	text, _ := json.Marshal(cluster.SpecOf(snapshot.Key{Kind: ref.Kind, Namespace: ref.Namespace, Name: ref.Name}))
+	add := func(form []byte) {
+		var spec any
+		_ = json.Unmarshal(form, &spec) // without a spec, no field has a value
+		forms = append(forms, map[string]any{"spec": spec})
 	}
-	return map[string]any{"spec": spec}
+	add(text)
+	if plain := cluster.Credentials.RevealJSON(text); plain != nil {
+		text = plain
+		add(plain)
+	}
+	earlier := credential.Masker{Keep: snapshot.HasVariable, IsFormat19: true}
+	if masked := earlier.JSON(text); masked != nil {
+		add(masked)
+	}
+	return forms
 }
 
 // valueInList returns the value of a field, or of its closest parent if the field is unset. It is nil unless a list contains that value.

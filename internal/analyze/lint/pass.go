@@ -239,8 +239,8 @@ type finding struct {
 	general  int          // 0: it knows which part of the object is wrong; else the more, the less it knows
 	fallback bool         // omitted if another rule reports failures for the same object
 	subjects []string     // sorted names that the finding combines from several fields; part of its fingerprint
-	// unmaskedFingerprint is set if the field has a credential. Older baselines store it.
-	unmaskedFingerprint string
+	// earlierFingerprints are those in the baselines of releases with other masks, or none.
+	earlierFingerprints []string
 
 	missing   *missingResource // the resource whose absence the finding rests on, or nil
 	related   []result.Ref     // other resources whose namespace or content decides the finding

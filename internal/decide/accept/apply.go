@@ -42,7 +42,7 @@ func Apply(d *result.Diff, files []*File, paths Paths) (unused []result.Warning)
 		}
 		for _, r := range f.Requests {
 			e := add(r, Name{Text: r.Host, Line: r.Line})
-			if !slices.ContainsFunc(r.NewRoutes, func(match string) bool { return !slices.Contains(routes[r.Host], match) }) {
+			if !slices.ContainsFunc(r.NewRoutes, func(match string) bool { return !listsRoute(routes[r.Host], match) }) {
 				byHost[r.Host] = append(byHost[r.Host], e)
 			}
 		}

@@ -101,6 +101,10 @@ func (r runner) readAndAnalyze(ctx context.Context, e *settings.Environment, c *
 	if head.Snapshot != nil {
 		o.Accepted = accept.UpgradeClients(o.Accepted, head.Snapshot.Workloads)
 	}
+	o.Accepted, err = withCurrentMasks(o.Accepted, base.Snapshot, head.Snapshot)
+	if err != nil {
+		return nil, err
+	}
 	o.Select, err = r.selectProxies(base, head)
 	if err != nil {
 		return nil, err

@@ -12,16 +12,17 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/results/xdslist"
 )
 
-// alignUnmaskedReport edits a saved report whose digests cover unmasked credentials, so that masking is no difference.
+// alignUnmaskedReport edits a saved report whose digests cover other masks or none, so that masking is no difference.
 func alignUnmaskedReport(saved *result.Audit, other *input.Mesh, options audit.Options) error {
-	if saved == nil || saved.ObjectsFormat >= snapshot.MaskedFormat {
+	if saved == nil || saved.ObjectsFormat >= snapshot.CurrentMasksFormat {
 		return nil
 	}
 	if other.Report != nil {
 		alignReports(saved, other.Report)
 		return nil
 	}
-	if !other.Snapshot.AllCredentials().HasValues() {
+	earlier, earlierValues := other.Snapshot.MaskedAs(saved.ObjectsFormat)
+	if !other.Snapshot.AllCredentials().With(earlierValues).HasValues() {
 		return nil
 	}
 	options.SharedRoutes, options.Messages = false, false // a saved report has complete copies
@@ -29,9 +30,12 @@ func alignUnmaskedReport(saved *result.Audit, other *input.Mesh, options audit.O
 	if err != nil {
 		return err
 	}
-	unmasked, err := audit.Compute(other.Snapshot.Unmasked(), options)
+	unmasked, err := audit.Compute(earlier, options)
 	if err != nil {
 		return err
+	}
+	for i, o := range unmasked.Audit.Objects {
+		masked.Audit.Objects[i].UnmaskedDigest = o.Digest
 	}
 	adoptObjectDigests(saved, masked.Audit)
 	adoptSettingDigests(saved, unmasked.Audit, masked.Audit)
@@ -51,7 +55,7 @@ func alignUnmaskedReport(saved *result.Audit, other *input.Mesh, options audit.O
 // alignReports cannot predict anything. It takes the digests of the newer report if no resource differs.
 func alignReports(saved, newer *result.Audit) {
 	wasMasked := func(o result.Object) bool { return o.UnmaskedDigest != "" }
-	if newer.ObjectsFormat < snapshot.MaskedFormat || !slices.ContainsFunc(saved.Objects, wasMasked) {
+	if newer.ObjectsFormat <= saved.ObjectsFormat || !slices.ContainsFunc(saved.Objects, wasMasked) {
 		return
 	}
 	adoptObjectDigests(saved, newer)

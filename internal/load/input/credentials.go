@@ -1,24 +1,36 @@
 package input
 
 import (
+	"bytes"
+	"slices"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
-// maskReport masks a saved report from before snapshot.MaskedFormat, and returns its credentials. The digests stay as they are.
-func maskReport(report *result.Audit) *credential.Known {
-	if report == nil || report.ObjectsFormat >= snapshot.MaskedFormat {
+// maskReport gives an earlier saved report the current masks, and returns its credentials. The digests stay as they are.
+// other is the mesh that it is compared with, and can be nil.
+func maskReport(report *result.Audit, other *snapshot.Snapshot) *credential.Known {
+	if report == nil || report.ObjectsFormat >= snapshot.CurrentMasksFormat {
 		return nil
 	}
 	m := snapshot.NewMasker()
+	var earlier *credential.Known
+	if other != nil {
+		_, earlier = other.MaskedAs(snapshot.MaskedFormat)
+		m.Granted = other.AllCredentials()
+	}
 	for i := range report.Objects {
 		o := &report.Objects[i]
-		if !snapshot.CanHaveCredentials(o.Kind) {
-			if text := m.Variable("", string(o.Content)); text != string(o.Content) {
-				o.Content, o.UnmaskedDigest = []byte(text), o.Digest
-			}
-		} else if masked := m.JSON(o.Content); masked != nil {
+		if !snapshot.CanHaveCredentials(o.Kind) && !bytes.Contains(o.Content, []byte(credential.ProxyConfigAnnotation)) {
+			continue
+		}
+		if revealed := earlier.RevealJSON(o.Content); revealed != nil {
+			o.Content, o.UnmaskedDigest = revealed, o.Digest
+		}
+		if masked := m.JSON(o.Content); masked != nil {
 			o.Content, o.UnmaskedDigest = masked, o.Digest
 		}
 	}
@@ -40,17 +52,29 @@ func maskReport(report *result.Audit) *credential.Known {
 }
 
 // shareCredentials tells each side what the other knows, because a request from the rules of one is also traced through the other.
+// A value that a policy of either side requires is masked on both.
 func shareCredentials(base, head *Mesh) {
 	var known *credential.Known
-	for _, m := range []*Mesh{base, head} {
-		known = known.With(maskReport(m.Report))
-		if m.Snapshot != nil {
-			known = known.With(m.Snapshot.AllCredentials())
+	for _, pair := range [][2]*Mesh{{base, head}, {head, base}} {
+		m, other := pair[0], pair[1].Snapshot
+		known = known.With(maskReport(m.Report, other))
+		if m.Snapshot == nil {
+			continue
 		}
+		if m.Snapshot.HasEarlierMasks && other != nil && m.Snapshot.UpdateMasks(other) && m.savedIn != "" {
+			m.Snapshot.Gaps = append(slices.Clip(m.Snapshot.Gaps), effect.SaveAgain(m.savedIn))
+		}
+		known = known.With(m.Snapshot.AllCredentials())
 	}
 	for _, m := range []*Mesh{base, head} {
-		if m.Snapshot != nil && known != nil {
-			m.Snapshot.Credentials = known
+		if m.Snapshot == nil || known == nil {
+			continue
+		}
+		for _, cluster := range m.Snapshot.Clusters() {
+			cluster.Credentials = known
+			if known.HasGrants() {
+				cluster.MaskCredentials()
+			}
 		}
 	}
 }

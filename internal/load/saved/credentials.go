@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strconv"
 
 	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
@@ -11,26 +12,56 @@ import (
 
 // credentials codes which masked values match which conditions. It never codes a credential.
 func credentials(c *coder, s *snapshot.Snapshot) {
-	if c.format < snapshot.MaskedFormat {
-		return
+	var matches credential.Matches
+	switch {
+	case c.format < snapshot.MaskedFormat:
+		s.HasEarlierMasks = true
+	case c.format < snapshot.CurrentMasksFormat:
+		s.HasEarlierMasks = true
+		list(c, (*[]*credential.Table)(&matches), tableOfFormat19)
+	default:
+		c.row(&s.HasEarlierMasks)
+		if !c.reading() {
+			matches = s.CredentialMatches()
+		}
+		list(c, (*[]*credential.Table)(&matches), func(c *coder, t **credential.Table) {
+			if c.reading() {
+				*t = &credential.Table{Matched: map[credential.Pattern][]string{}}
+			}
+			matchTable(c, *t)
+		})
 	}
-	matches := credential.Matches{}
-	if !c.reading() {
-		matches = s.CredentialMatches()
-	}
-	patterns := slices.SortedFunc(maps.Keys(matches), func(a, b credential.Pattern) int {
-		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Text, b.Text))
-	})
-	list(c, &patterns, func(c *coder, p *credential.Pattern) {
-		c.int((*int)(&p.Kind))
-		c.text(&p.Text)
-		results := matches[*p]
-		byName(c, &results, (*coder).bool)
-		matches[*p] = results
-	})
 	if c.reading() {
 		s.Credentials = matches.Known()
 	}
+}
+
+func matchTable(c *coder, t *credential.Table) {
+	list(c, &t.Values, (*coder).word)
+	patterns := slices.SortedFunc(maps.Keys(t.Matched), func(a, b credential.Pattern) int {
+		order := cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Text, b.Text))
+		return cmp.Or(order, cmp.Compare(strconv.FormatBool(a.IgnoresCase), strconv.FormatBool(b.IgnoresCase)))
+	})
+	list(c, &patterns, func(c *coder, p *credential.Pattern) {
+		c.int((*int)(&p.Kind))
+		c.word(&p.Text)
+		c.bool(&p.IgnoresCase)
+		matched := t.Matched[*p]
+		list(c, &matched, (*coder).word)
+		t.Matched[*p] = matched
+	})
+}
+
+// tableOfFormat19 reads one pattern with all its results.
+func tableOfFormat19(c *coder, t **credential.Table) {
+	var p credential.Pattern
+	var results map[string]bool
+	c.int((*int)(&p.Kind))
+	c.text(&p.Text)
+	byName(c, &results, (*coder).bool)
+	values := slices.Sorted(maps.Keys(results))
+	matched := slices.DeleteFunc(slices.Clone(values), func(value string) bool { return !results[value] })
+	*t = &credential.Table{Values: values, Matched: map[credential.Pattern][]string{p: matched}}
 }
 
 // mask masks what the release that wrote a file did not.

@@ -4,6 +4,7 @@ package yamlproto
 import (
 	"encoding/json"
 	"maps"
+	"regexp"
 	"slices"
 	"sort"
 	"strconv"
@@ -38,7 +39,7 @@ func TakeObject(raw map[string]any, name string) (object map[string]any, refused
 	delete(raw, name)
 	object, isObject := value.(map[string]any)
 	if value != nil && !isObject {
-		refused = []validation.Problem{{Field: name, Text: jsonText(value) + " has the wrong type"}}
+		refused = []validation.Problem{{Field: name, Text: "has the wrong type"}}
 	}
 	return object, refused
 }
@@ -115,24 +116,23 @@ func unreadable(empty protoreflect.Message, fields map[string]any, at string) (o
 	return out
 }
 
-// misfit says what a field takes instead of a value.
+// misfit says what a field takes instead of its value. A value can contain a credential, so it quotes only a misspelled constant.
 func misfit(field protoreflect.FieldDescriptor, value any) string {
-	text := jsonText(value)
 	if field.Enum() == nil || field.IsList() {
-		return text + " has the wrong type"
+		return "has the wrong type"
 	}
 	names := make([]string, field.Enum().Values().Len())
 	for i := range names {
 		names[i] = string(field.Enum().Values().Get(i).Name())
 	}
-	return text + " must be one of " + strings.Join(names, ", ")
+	expected := "must be one of " + strings.Join(names, ", ")
+	if text, _ := value.(string); constantName.MatchString(text) {
+		return strconv.Quote(text) + " " + expected
+	}
+	return expected
 }
 
-// jsonText is a value of YAML as JSON.
-func jsonText(value any) string {
-	text, _ := json.Marshal(value) //nolint:errchkjson // what came of YAML is maps, lists and scalars
-	return string(text)
-}
+var constantName = regexp.MustCompile(`^([A-Z_]{1,24}|[A-Z]?[a-z_]{1,24})$`)
 
 func fieldByName(desc protoreflect.MessageDescriptor, key string) protoreflect.FieldDescriptor {
 	if field := desc.Fields().ByJSONName(key); field != nil {

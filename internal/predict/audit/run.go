@@ -108,4 +108,4 @@ func (r *run) all() (*Computation, error) {
 }
 
 // objectsFormat is the last snapshot format that changed what is read from a manifest.
-const objectsFormat = snapshot.MaskedFormat
+const objectsFormat = snapshot.CurrentMasksFormat

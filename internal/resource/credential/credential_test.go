@@ -56,6 +56,15 @@ func TestCredentialsAreMasked(t *testing.T) {
 		`pluginConfig: {hmac_key: hideme, headers: ["Authorization: Token HIDEme"]}`,
 		`expression: "request.headers['x-token'].startsWith('HIDE-me-1') || request.headers['x-api-key'] in ['HIDEme', 'HIDEtoo']"`,
 		`expression: "request.headers['x-api-key'] != 'HIDEme'"`,
+		`set: {x-cdn-origin: HIDEx4Zt9Lw2Vb8Nc5Kd, x-next: "https://hooks.example/HIDEx4Zt9Lw2Vb8Nc5Ke"}`,
+		`set: {x-user: HIDEJsHAIAMOLtCtiGCLiJXkqOaBVQK}`,
+		`when: [{key: "request.headers[x-source]", values: [HIDE42, hide-me-now, "hide horse battery", 11111111-e89b-12d3-a456-426614174000]}]`,
+		`{action: DENY, rules: [{when: [{key: "request.headers[x-gate]", notValues: [Hide-Me-42]}]}]}`,
+		`rules: {policies: {p: {principals: [{header: {name: x-from, string_match: {exact: Hide-Me-42}}}]}}}`,
+		`match: {headers: {x-auth: {exact: HIDE-me-1}, x-id: {exact: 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}, cookie: {exact: sid=HIDE-me-1}}}`,
+		`match: [{uri: {regex: "^/in/HIDEx4Zt9Lw2Vb8Nc5Kd/.*"}}, {uri: {prefix: /webhook/11111111-e89b-12d3-a456-426614174000}}]`,
+		`paths: ["*/HIDEx4Zt9Lw2Vb8Nc5Kd", "/a/{*}/HIDEx4Zt9Lw2Vb8Nc5Ke.json"]`,
+		`uriRegexRewrite: {match: "^/HIDEx4Zt9Lw2Vb8Nc5Kd/(.*)", rewrite: '/\1/HIDEx4Zt9Lw2Vb8Nc5Ke'}`,
 	} {
 		var m credential.Masker
 		text := toJSON(t, spec)
@@ -81,6 +90,16 @@ func TestOtherValuesStay(t *testing.T) {
 		`set: {x-auth-fingerprint: "%DOWNSTREAM_PEER_FINGERPRINT_256%", x-signature: "%TLS_JA3_FINGERPRINT%"}`,
 		`expression: "request.headers['x-token'] in ['a'] || cluster_name == 'PassthroughCluster'"`,
 		`selector: {matchLabels: {token: service1}}`,
+		`match: {headers: {x-shard-key: {exact: eu-west-1a}, x-org: {exact: org_123e4567-e89b-12d3-a456-426614174000}}}`,
+		`match: {headers: {x-build: {exact: 4f9a1c7e2b8d4f9a1c7e4f9a1c7e2b8d4f9a1c7e}, cookie: {regex: ".*(ab=variant-b2).*"}}}`,
+		`match: {headers: {baggage: {regex: ".*sd-routing-key=dx7k2m9.*"}}, uri: {prefix: /tenants/123e4567-e89b-12d3-a456-426614174000/}}`,
+		`paths: [/hooks/orders-v2, /assets/app.4f9a1c7e2b8d4f9a1c7e.js, /shop.v2.Keys/GetAPIKeyByUserID]`,
+		`set: {x-routing-key: preview-42, set-cookie: "ab=variant-b2; Max-Age=86400000; Path=/checkout-v2; SameSite=Lax; HttpOnly"}`,
+		`when: [{key: "request.headers[x-app]", values: [storefront, mobile-app, INTERNAL, 10.12.13.14], notValues: [tenant-42]}]`,
+		`when: [{key: "request.headers[user-agent]", values: [kube-probe/1.29]}, {key: "request.auth.claims[groups]", values: [team-42-admins]}]`,
+		`{action: DENY, rules: [{when: [{key: "request.headers[x-org]", values: [tenant-42]}]}]}`,
+		`set: {content-security-policy: "script-src 'sha256-B2yPHKaXnvFWtRChIbabYmUBFZdVfKKXHbWtWidDVF8='"}`,
+		`jwtRules: [{issuer: "https://login.example/oauth2/aus1a2b3c4d5e6f7g8h9"}]`,
 		`jwtRules: [{jwksUri: "http://keys.auth:8080/a@b", fromHeaders: [{name: x-token, prefix: "Internal "}], fromCookies: [session_v2]}]`,
 		`jwks: '{"keys":[{"kty":"RSA","kid":"4f9a1c7e2b8d4f9a1c7e","n":"4f9a1c7e2b8d4f9a1c7e","e":"AQAB"}]}'`,
 		`{url: "http://files:8080?owner=a@example.com", imagePullSecret: registry-login}`,
@@ -132,6 +151,9 @@ func TestMaskedPatternsMatchAsBefore(t *testing.T) {
 			{Kind: credential.Contains, Text: other[cut/2 : cut]},
 			{Kind: credential.Regex, Text: pick(other[:cut]+".*", other[:cut]+`[a-z0-9_]+`, "(?i)"+other, other+"?|"+newValue(), `\w+`)},
 		}[random.IntN(5)]
+		if p.Kind != credential.Regex && random.IntN(2) == 0 {
+			p.Text, p.IgnoresCase = pick(p.Text, strings.ToUpper(p.Text)), true
+		}
 		want := p.MatchesLiterally(value)
 		field := []string{"exact", "prefix", "suffix", "contains", "regex"}[p.Kind]
 		spec := toJSON(t, fmt.Sprintf(`{headers: {x-token: {%s: %q}}, set: {x-token: %q}}`, field, p.Text, value))
@@ -144,12 +166,13 @@ func TestMaskedPatternsMatchAsBefore(t *testing.T) {
 		if err := json.Unmarshal(spec, &masked); err != nil {
 			t.Fatal(err)
 		}
-		pattern := credential.Pattern{Kind: p.Kind, Text: masked.Headers["x-token"][field]}
+		pattern := credential.Pattern{Kind: p.Kind, Text: masked.Headers["x-token"][field], IgnoresCase: p.IgnoresCase}
 		stored := m.Known().MatchesIn([][]byte{spec}).Known()
 		for name, known := range map[string]*credential.Known{"manifests": m.Known(), "a snapshot": stored, "nothing": nil} {
 			for _, sent := range []string{value, masked.Set["x-token"]} {
 				got, isKnown := known.Match(pattern, sent)
-				mayBeUnknown := name == "nothing" && sent != value
+				lacksOtherCase := p.IgnoresCase && (name == "nothing" || name == "a snapshot" && sent == value)
+				mayBeUnknown := name == "nothing" && sent != value || lacksOtherCase
 				if isKnown && got != want || !isKnown && !mayBeUnknown {
 					t.Fatalf("with %s, %v as %v matches %q as %q: %t, known: %t", name, p, pattern, value, sent, got, isKnown)
 				}
@@ -208,9 +231,11 @@ extensionProviders:
       x-tier: standard
       Authorization: "Bearer HIDE-too"
     service: authz.auth.svc.cluster.local
+    pathPrefix: /check/HIDEx4Zt9Lw2Vb8Nc5Kd
+- opentelemetry: {http: {headers: [{name: x-team, value: HIDE42}]}}
 `
 	masked := new(credential.Masker).Variable("", config)
-	if strings.Contains(masked, "HIDE") || len(masked) != len(config) || strings.Count(masked, "~") != 2 {
+	if strings.Contains(masked, "HIDE") || len(masked) != len(config) || strings.Count(masked, "~") != 3 {
 		t.Error(masked)
 	}
 }

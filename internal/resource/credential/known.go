@@ -16,16 +16,18 @@ import (
 // After reading a snapshot file, it has only the Matches.
 type Known struct {
 	values  map[string]string // by mask
+	granted map[string]bool   // the masks of values that grant access
 	matches Matches
 
+	opened         sync.Map // of *openText, by masked text
 	plain, escaped func() *strings.Replacer
 }
 
-func newKnown(values map[string]string, matches Matches) *Known {
-	if len(values)+len(matches) == 0 {
+func newKnown(values map[string]string, granted map[string]bool, matches Matches) *Known {
+	if len(values)+len(granted)+len(matches) == 0 {
 		return nil
 	}
-	k := &Known{values: maps.Clone(values), matches: matches}
+	k := &Known{values: maps.Clone(values), granted: maps.Clone(granted), matches: matches}
 	k.plain = sync.OnceValue(func() *strings.Replacer { return k.replacer(strings.Clone) })
 	k.escaped = sync.OnceValue(func() *strings.Replacer { return k.replacer(escapeJSON) })
 	return k
@@ -65,17 +67,16 @@ func (k *Known) With(other *Known) *Known {
 	case other.includes(k):
 		return other
 	}
-	values := map[string]string{}
-	matches := Matches{}
+	values, granted := map[string]string{}, map[string]bool{}
 	for _, part := range []*Known{k, other} {
 		maps.Copy(values, part.values)
-		for pattern, results := range part.matches {
-			for value, matched := range results {
-				matches.set(pattern, value, matched)
-			}
-		}
+		maps.Copy(granted, part.granted)
 	}
-	return newKnown(values, matches)
+	return newKnown(values, granted, slices.Concat(k.matches, k.missingFrom(other)))
+}
+
+func (k *Known) missingFrom(other *Known) Matches {
+	return slices.DeleteFunc(slices.Clone(other.matches), func(t *Table) bool { return slices.Contains(k.matches, t) })
 }
 
 func (k *Known) includes(other *Known) bool {
@@ -87,15 +88,16 @@ func (k *Known) includes(other *Known) bool {
 			return false
 		}
 	}
-	for pattern, results := range other.matches {
-		for value := range results {
-			if _, found := k.matches[pattern][value]; !found {
-				return false
-			}
+	for mask := range other.granted {
+		if !k.granted[mask] {
+			return false
 		}
 	}
-	return true
+	return len(k.missingFrom(other)) == 0
 }
+
+// HasGrants reports whether a policy requires a masked value.
+func (k *Known) HasGrants() bool { return k != nil && len(k.granted) > 0 }
 
 // HasValues reports whether Reveal can change anything.
 func (k *Known) HasValues() bool { return k != nil && len(k.values) > 0 }

@@ -37,10 +37,23 @@ func maskOf(secret string, length int) string {
 }
 
 // HasMask reports whether a text contains a mask.
-func HasMask(text string) bool {
-	mightHaveMask := strings.Contains(text, "~") || strings.Contains(text, maskWord)
-	return mightHaveMask && maskPattern.MatchString(text)
+func HasMask(text string) bool { return MightHaveMask(text) && maskPattern.MatchString(text) }
+
+// MightHaveMask is a fast test. If it is false, so is HasMask.
+func MightHaveMask(text string) bool {
+	return strings.Contains(text, "~") || strings.Contains(text, maskWord)
 }
+
+// BeforeMask returns the part of a text before its first mask.
+func BeforeMask(text string) string {
+	if !HasMask(text) {
+		return text
+	}
+	return text[:maskPattern.FindStringIndex(text)[0]]
+}
+
+// AreAlike reports whether two texts differ only in which values they mask.
+func AreAlike(a, b string) bool { return len(a) == len(b) && maskAligned(a, b) == maskAligned(b, a) }
 
 // MaskLike replaces each credential in a text whose mask occurs in another text.
 func MaskLike(text, masked string) string {
@@ -75,22 +88,31 @@ func maskAligned(text, masked string) string {
 type Masker struct {
 	// Keep reports a value that must stay, such as the placeholder of a variable. It can be nil.
 	Keep func(value string) bool
+	// Granted has the values that policies require, which are then masked in other resources too. It can be nil.
+	Granted *Known
+	// IsFormat19 selects the masks that the files of snapshot format 19 and its release have.
+	IsFormat19 bool
 
-	values map[string]string // by mask
-	edits  int
-	levels map[string]level // of the variables, which every proxy repeats
-	uses   *uses            // nil unless the matches are recorded
+	values  map[string]string // by mask
+	granted map[string]bool   // masks
+	configs map[string]string // masked configurations, which every proxy repeats
+	purpose purpose           // of the current value
+	edits   int
+	levels  map[string]level // of the variables, which every proxy repeats
+	uses    *uses            // nil unless the matches are recorded
 }
 
 // Known returns the credentials that the Masker has replaced, or nil.
-func (m *Masker) Known() *Known { return newKnown(m.values, nil) }
+func (m *Masker) Known() *Known { return newKnown(m.values, m.granted, nil) }
 
 // Scrub replaces the credentials that the Masker has seen, wherever they occur in a message.
-func (m *Masker) Scrub(message string) string {
+func (m *Masker) Scrub(message string) string { return m.urls(m.hide(message), false) }
+
+func (m *Masker) hide(text string) string {
 	for _, mask := range longestFirst(m.values) {
-		message = strings.ReplaceAll(message, m.values[mask], mask)
+		text = strings.ReplaceAll(text, m.values[mask], mask)
 	}
-	return m.urls(message, false)
+	return text
 }
 
 func (m *Masker) canMask(secret string) bool {
@@ -114,24 +136,28 @@ func (m *Masker) record(masked, secret string) string {
 }
 
 // MaskHeader masks the value of a header that no resource supplies, such as one in a user's request.
-func MaskHeader(name, value string) string { return maskSent(value, headerLevel(name)) }
+func MaskHeader(name, value string) string { return maskSent(name, value, headerLevel(name)) }
 
-// maskSent keeps a random value under an ordinary name, because proxies add such values, for example encoded claims.
-func maskSent(value string, l level) string {
-	if l == unnamed {
-		l = public
+// maskSent keeps the values that routes show, and the encoded claims that proxies add.
+func maskSent(name, value string, l level) string {
+	if l <= unnamed && isEncodedJSON(strings.TrimRight(value, "=")) {
+		return value
 	}
-	return new(Masker).value(value, l)
+	m := Masker{purpose: selects}
+	return m.paths(m.value(value, m.adjust(name, l)))
 }
 
 // MaskAttribute is like MaskHeader, for the key of a policy's condition, such as request.headers[x-api-key].
 func MaskAttribute(key, value string) string {
 	pair, _ := pairOf(map[string]any{"key": key, "value": value}, place{parent: "when"})
-	return maskSent(value, pair.level)
+	return maskSent(pair.name, value, pair.level)
 }
 
-// MaskQuery masks the credentials in the query of a request's path.
-func MaskQuery(path string) string { return new(Masker).query(path) }
+// MaskQuery masks the credentials in the path and query of a request. It also accepts a URL.
+func MaskQuery(path string) string {
+	m := Masker{purpose: selects}
+	return m.paths(m.query(path))
+}
 
 // replaceGroups replaces the last group of each match. edit receives all groups.
 func replaceGroups(pattern *regexp.Regexp, text string, edit func(groups []string) string) string {

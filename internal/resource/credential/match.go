@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // Kind is how a Pattern matches. Snapshot files store the values.
@@ -22,29 +23,91 @@ const (
 
 // Pattern is a condition on a value. Its text can contain masks.
 type Pattern struct {
-	Kind Kind
-	Text string
+	Kind        Kind
+	Text        string
+	IgnoresCase bool // never set for a regular expression
+}
+
+// openText is a text with the credentials that are known. A policy can compare each of a thousand keys with all the others.
+type openText struct {
+	text   string
+	masks  [][]int               // the ranges of those that remain
+	regexp func() *regexp.Regexp // for the complete value; nil if the text is invalid
+}
+
+func (k *Known) open(text string) *openText {
+	if k != nil {
+		cached, _ := k.opened.Load(text)
+		if open, isCached := cached.(*openText); isCached {
+			return open
+		}
+	}
+	open := &openText{text: k.Reveal(text)}
+	open.masks = maskPattern.FindAllStringIndex(open.text, -1)
+	open.regexp = sync.OnceValue(func() *regexp.Regexp {
+		compiled, _ := regexp.Compile(`\A(?:` + open.text + `)\z`) // an invalid expression matches nothing
+		return compiled
+	})
+	if k != nil {
+		k.opened.Store(text, open)
+	}
+	return open
+}
+
+// matches evaluates p with this text.
+func (o *openText) matches(p Pattern, value string) bool {
+	if p.Kind == Regex {
+		return o.regexp() != nil && o.regexp().MatchString(value)
+	}
+	p.Text = o.text
+	return p.MatchesLiterally(value)
 }
 
 // Match evaluates a pattern as if neither it nor the value were masked. isKnown is false if that needs a credential that k lacks.
 func (k *Known) Match(p Pattern, value string) (matches, isKnown bool) {
-	if p.Kind == Regex && !HasMask(value) && p.MatchesLiterally(value) { // such as an example in another case, for (?i)
+	if p.Kind == Exact && len(p.Text) != len(value) {
+		return false, true
+	}
+	pattern, sent := k.open(p.Text), k.open(value)
+	if len(pattern.masks)+len(sent.masks) == 0 && pattern.matches(p, sent.text) {
 		return true, true
 	}
-	open, openValue := Pattern{p.Kind, k.Reveal(p.Text)}, k.Reveal(value)
+	if isExampleOf(p, value) {
+		return true, true
+	}
+	isAligned := (p.Kind == Exact || p.Kind == Prefix) && !p.IgnoresCase && slices.EqualFunc(pattern.masks, sent.masks, slices.Equal)
+	if isAligned || len(pattern.masks)+len(sent.masks) == 0 {
+		return isAligned && pattern.matches(p, sent.text), true
+	}
+	open := Pattern{Kind: p.Kind, Text: pattern.text, IgnoresCase: p.IgnoresCase}
+	if matches, isKnown = k.lookUp(p, value, true); isKnown {
+		return matches, true
+	}
 	if p.Kind == Regex || p.Kind == Contains {
-		matches, isKnown = open.matchAnywhere(openValue)
+		matches, isKnown = open.matchAnywhere(sent.text)
 	} else {
-		matches, isKnown = open.matchAligned(openValue)
+		matches, isKnown = open.matchAligned(sent.text)
 	}
-	if isKnown || k == nil {
-		return matches, isKnown
+	if isKnown {
+		return matches, true
 	}
-	return k.matches.lookUp(p, value)
+	if matches, isKnown = k.lookUp(p, value, false); isKnown {
+		return matches, true
+	}
+	return k.lookUp(open, value, false) // an earlier format can have the pattern without a mask
+}
+
+// isExampleOf recognizes a simulated value that has the pattern's mask in another case.
+func isExampleOf(p Pattern, value string) bool {
+	mightIgnoreCase := p.IgnoresCase || p.Kind == Regex && strings.Contains(p.Text, "(?i")
+	return mightIgnoreCase && MightHaveMask(strings.ToUpper(value)) && !HasMask(value) && p.MatchesLiterally(value)
 }
 
 // MatchesLiterally treats a mask like any other text.
 func (p Pattern) MatchesLiterally(value string) bool {
+	if p.IgnoresCase {
+		p.Text, value = strings.ToLower(p.Text), strings.ToLower(value)
+	}
 	switch p.Kind {
 	case Prefix:
 		return strings.HasPrefix(value, p.Text)
@@ -73,18 +136,26 @@ func (p Pattern) matchAnywhere(value string) (matches, isKnown bool) {
 	return p.matchHidden(value)
 }
 
-// matchHidden decides what does not depend on the characters behind the masks. A mask on both sides is like any other text.
-func (p Pattern) matchHidden(value string) (matches, isKnown bool) {
-	blanked := maskPattern.ReplaceAllStringFunc(value, func(mask string) string {
-		if strings.Contains(p.Text, mask) {
+// fillMasks fills the masks in a value that a pattern lacks with one character.
+func fillMasks(value, pattern, filler string) string {
+	return maskPattern.ReplaceAllStringFunc(value, func(mask string) string {
+		if strings.Contains(pattern, mask) {
 			return mask
 		}
-		return strings.Repeat(unknownByte, len(mask))
+		return strings.Repeat(filler, len(mask))
 	})
+}
+
+// WithOtherValues replaces the masks in a value that a pattern lacks with letters.
+func WithOtherValues(value, pattern string) string { return fillMasks(value, pattern, "a") }
+
+// matchHidden decides what does not depend on the characters behind the masks. A mask on both sides is like any other text.
+func (p Pattern) matchHidden(value string) (matches, isKnown bool) {
+	blanked := fillMasks(value, p.Text, unknownByte)
 	matches = p.MatchesLiterally(blanked) && p.MatchesLiterally(value)
 	visible, _, isHidden := strings.Cut(blanked, unknownByte)
 	if matches || !isHidden {
-		return matches, true
+		return matches, matches || !p.IgnoresCase || !HasMask(p.Text)
 	}
 	expression, err := regexp.Compile(strings.TrimPrefix(p.Text, "^"))
 	if p.Kind != Regex || err != nil {
@@ -125,12 +196,24 @@ func (p Pattern) matchAligned(value string) (matches, isKnown bool) {
 		}
 	}
 	for i := offset; i < end; i++ {
-		if !isOpen[i] && value[i] != p.Text[i-offset] {
+		if isOpen[i] || value[i] == p.Text[i-offset] {
+			continue
+		}
+		if !p.IgnoresCase {
+			return false, true
+		}
+		if isWithin(own, i-offset) || isWithin(others, i) { // another case has another digest
+			isOpen[i] = true
+		} else if !strings.EqualFold(value[i:i+1], p.Text[i-offset:i-offset+1]) {
 			return false, true
 		}
 	}
 	isKnown = !slices.Contains(isOpen[offset:end], true)
 	return isKnown, isKnown
+}
+
+func isWithin(ranges [][]int, i int) bool {
+	return slices.ContainsFunc(ranges, func(r []int) bool { return r[0] <= i && i < r[1] })
 }
 
 func fill(flags []bool) {

@@ -11,11 +11,13 @@ import (
 type level int
 
 const (
-	public   level = iota // the name describes or locates something, such as token_endpoint
-	unnamed               // only a random value is a credential
-	cookies               // each cookie's name decides
-	possible              // a value that is not a plain word is a credential
-	certain               // every value is a credential
+	public    level = iota // the analysis reads the value
+	described              // like unnamed, except for UUIDs and hashes, because the name is one such as tenant_id
+	unnamed                // only a random value is a credential
+	cookies                // each cookie's name decides
+	possible               // a value that is not a plain word is a credential
+	granting               // like possible, for a value that grants access: so is a passphrase or short key
+	certain                // every value is a credential
 )
 
 var (
@@ -27,7 +29,7 @@ var (
 	passwordWords = strings.Fields(`pass pwd pw psk`)
 	possibleWords = strings.Fields(`auth authn authentication key session sid signature sig hmac jwt bearer bypass verify license salt psk
 		access pass pwd`)
-	// publicWords end the name of a value that is not a credential, whatever the other words are.
+	// publicWords at the end of a name cancel the evidence of its other words.
 	publicWords = strings.Fields(`name id type path file filename dir url uri endpoint header ttl age use ref issuer iss sub aud audience mode
 		method cluster host authority port address prefix provider version build commit sha256 digest revision policy redirect user username
 		email location origin source timeout interval for proto format algorithm alg scope claim param domain service namespace etag image`)
@@ -75,8 +77,10 @@ func levelOf(name string) level {
 	switch {
 	case strings.HasSuffix(joined, "sessionid"), strings.HasSuffix(joined, "secretid"), slices.Contains(passwordWords, last):
 		return certain
-	case hasPublicPrefix, slices.Contains(publicWords, last):
+	case hasPublicPrefix:
 		return public
+	case slices.Contains(publicWords, last):
+		return described
 	case last == "cookie":
 		return cookies
 	}
@@ -103,10 +107,14 @@ func (l level) covers(word string) bool {
 	switch l {
 	case certain:
 		return true
+	case granting:
+		return len(word) >= maxPlainWord || !plainWords.MatchString(word)
 	case possible, cookies:
 		return !isPlainWord(word)
 	case unnamed:
 		return isRandom(word)
+	case described:
+		return isRandom(word) && !isContentHash(word) && isRandom(withoutHashes(word))
 	default:
 		return false
 	}
@@ -114,13 +122,37 @@ func (l level) covers(word string) bool {
 
 // isPlainWord is true for values such as "always" or "Enabled".
 func isPlainWord(word string) bool {
-	const shortest, longest = 8, 20
+	const shortest = 8
 	isUnusual := func(r rune) bool { return unicode.IsDigit(r) || unicode.IsUpper(r) }
-	return len(word) < shortest || len(word) < longest && !strings.ContainsFunc(word[1:], isUnusual)
+	return len(word) < shortest || len(word) < maxPlainWord && !strings.ContainsFunc(word[1:], isUnusual)
 }
 
-// minRandom is the length of the shortest generated key.
-const minRandom = 16
+const (
+	minRandom      = 16 // the length of the shortest generated key
+	maxPlainWord   = 20
+	minCaseChanges = 4
+)
+
+var (
+	// plainWords matches one word or two, such as "storefront" or "application/json".
+	plainWords = regexp.MustCompile(`^([A-Z]?[a-z]+|[A-Z]+)([-_/.]([A-Z]?[a-z]+|[A-Z]+))?$`)
+	// hashPattern matches a hexadecimal hash, a part of a UUID, or a generated suffix.
+	hashPattern = regexp.MustCompile(`\b([0-9a-f]{4,40}|[0-9A-F]{4,40}|[0-9a-f]{64}|[0-9a-z]{4,10})\b`)
+	contentHash = regexp.MustCompile(`^sha(256|384|512)-`)
+	// hexadecimalKey matches the vendor prefixes of keys that would otherwise pass for a hash.
+	hexadecimalKey = regexp.MustCompile(`^([sr]k_(live|test)_|sk-|whsec_|shp[a-z]{2}_|key-|xox[a-z]-)`)
+)
+
+// isContentHash recognizes a hash in a content security policy.
+func isContentHash(word string) bool { return contentHash.MatchString(word) }
+
+func withoutHashes(word string) string {
+	if hexadecimalKey.MatchString(word) {
+		return word
+	}
+	blank := func(hash string) string { return strings.Repeat("-", len(hash)) }
+	return hashPattern.ReplaceAllStringFunc(strings.ReplaceAll(word, "_", "-"), blank)
+}
 
 // isRandom recognizes generated keys. In random text, about 45% of the characters start a run of digits, capitals or small letters.
 // In names such as GetUserProfileV2, fewer do, because the small letters after a capital do not count.
@@ -146,8 +178,19 @@ func isRandom(word string) bool {
 
 // hasRandomCase recognizes keys with few digits. Half of their letters are capitals, but in a name, about a fifth are.
 func hasRandomCase(word string) bool {
-	const minChanges, minPercent = 4, 30
-	capitals, small, changes := 0, 0, 0
+	const minPercent = 30
+	capitals, small, changes := countCases(word)
+	return changes >= minCaseChanges && 100*min(capitals, small) >= minPercent*(capitals+small)
+}
+
+// hasRandomCapitals recognizes the long keys that happen to have few small letters.
+func hasRandomCapitals(word string) bool {
+	capitals, small, changes := countCases(word)
+	return len(word) >= maxPlainWord && changes >= minCaseChanges && capitals > small
+}
+
+// countCases also counts the changes from a small letter to a capital.
+func countCases(word string) (capitals, small, changes int) {
 	previous := ' '
 	for _, r := range word {
 		switch {
@@ -161,5 +204,5 @@ func hasRandomCase(word string) bool {
 		}
 		previous = r
 	}
-	return changes >= minChanges && 100*min(capitals, small) >= minPercent*(capitals+small)
+	return capitals, small, changes
 }

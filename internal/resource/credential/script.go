@@ -152,7 +152,7 @@ func (r *scriptReader) readString(i int) {
 // readName raises the clause's level. A key such as content_type instead overrides the level of its table.
 func (r *scriptReader) readName(l level, isKey bool) {
 	r.clause.level = max(r.clause.level, l)
-	if isKey && l == public {
+	if isKey && l < unnamed {
 		r.clause.level = unnamed
 	}
 }

@@ -18,13 +18,6 @@ var (
 	markedSecret = regexp.MustCompile(`(?:\b(?:[Bb]earer|Basic) |:\{SHA\})([\w+/=.~-]+)`)
 	dsnPassword  = regexp.MustCompile(`^[\w.-]+:([^\s"']+)@tcp\(`)
 	privateKey   = regexp.MustCompile(`(?s)-----BEGIN [A-Z ]*PRIVATE KEY-----(.*?)-----END`)
-
-	metadataVariable = regexp.MustCompile(`(ISTIO_META_\w+)["']?: *["']?([^"',}\n]+)`)
-	// authorizerHeaders matches the headers that a mesh configuration adds to authorization checks, in YAML's flow or block style.
-	// A block ends at the next key with a capital letter inside a word, which is a field instead of a header.
-	authorizerHeaders = regexp.MustCompile(`includeAdditionalHeadersInCheck"?:` +
-		`(\s*\{[^}]*\}|(?:\r?\n +["']?(?:[A-Za-z][a-z0-9]*|\w+-[\w-]+)["']?: .*)+)`)
-	yamlEntry = regexp.MustCompile(`([\w-]+)["']?: *["']?([^"',}\r\n]+)`)
 )
 
 // text masks the credentials in a string that can be a script, a document or a URL.
@@ -62,6 +55,9 @@ func (m *Masker) document(text string, afterColon level) string {
 	}
 	return replaceGroups(bareAssignment, m.query(text), func(groups []string) string {
 		l := levelOf(groups[1])
+		if l == possible {
+			l = m.adjust(groups[1], l)
+		}
 		if groups[2] != "=" {
 			l = min(l, afterColon)
 		}
@@ -72,7 +68,7 @@ func (m *Masker) document(text string, afterColon level) string {
 // embeddedJSON masks a document without changing its layout.
 func (m *Masker) embeddedJSON(text string) string {
 	tree, _ := decode([]byte(text)) // it is valid
-	inner := Masker{Keep: m.Keep}
+	inner := Masker{Keep: m.Keep, Granted: m.Granted, IsFormat19: m.IsFormat19}
 	inner.node(tree, place{level: unnamed, isOpaque: true})
 	for _, mask := range longestFirst(inner.values) {
 		secret := inner.values[mask]
@@ -86,35 +82,4 @@ func (m *Masker) embeddedJSON(text string) string {
 		})
 	}
 	return text
-}
-
-// Variable masks the value of a proxy's environment variable. The value can also be a proxy or mesh configuration.
-func (m *Masker) Variable(name, value string) string {
-	if strings.HasPrefix(name, "ISTIO_META_") {
-		return m.metadata(name, value)
-	}
-	byName := func(groups []string) string { return m.metadata(groups[1], groups[2]) }
-	if strings.Contains(value, "ISTIO_META_") {
-		value = replaceGroups(metadataVariable, value, byName)
-	}
-	if strings.Contains(value, "includeAdditionalHeadersInCheck") {
-		value = replaceGroups(authorizerHeaders, value, func(groups []string) string { return replaceGroups(yamlEntry, groups[1], byName) })
-	}
-	return value
-}
-
-// metadata goes only by the name, because a proxy's metadata has generated names that decide its configuration.
-func (m *Masker) metadata(name, value string) string {
-	l, isCached := m.levels[name]
-	if !isCached {
-		if m.levels == nil {
-			m.levels = map[string]level{}
-		}
-		l = levelOf(name)
-		m.levels[name] = l
-	}
-	if l > unnamed {
-		return m.value(value, l)
-	}
-	return value
 }

@@ -21,8 +21,17 @@ var (
 		"prefix": Prefix, "prefixmatch": Prefix, "suffix": Suffix, "suffixmatch": Suffix, "contains": Contains, "containsmatch": Contains,
 		"regex": Regex, "saferegex": Regex, "saferegexmatch": Regex,
 	}
+	// typeKinds are the match types of the Gateway API.
+	typeKinds = map[string]Kind{"RegularExpression": Regex, "PathPrefix": Prefix}
 	// headerMaps have the names of headers, parameters, tags or variables as keys.
 	headerMaps = strings.Fields(`headers withoutheaders queryparams set add customtags tagoverrides environmentvariables`)
+	// configHeaderMaps are the same in a proxy or mesh configuration.
+	configHeaderMaps = strings.Fields(`proxymetadata includeadditionalheadersincheck`)
+	// pathFields have a path or a condition on one.
+	pathFields = strings.Fields(`uri path paths notpaths urlpath uriregexrewrite regexrewrite prefixrewrite
+		replacefullpath replaceprefixmatch`)
+	// negations invert the condition of a policy.
+	negations = strings.Fields(`notvalues notid notrule`)
 	// identifierFields select resources, so a mask would change the mesh.
 	identifierFields = strings.Fields(`labels matchlabels sourcelabels selector workloadselector annotations hosts gateways hostnames`)
 	// privateKeyFields are the secret members of a JSON Web Key (RFC 7518, section 6).
@@ -41,6 +50,10 @@ type place struct {
 	kind Kind
 	// isOpaque marks the settings of a plugin. The analysis does not read them, so a doubtful value is masked.
 	isOpaque bool
+	isPath   bool
+	purpose  purpose
+	// denies is set if a policy rejects the requests that have the value.
+	denies bool
 	// parent is the enclosing field, as the tables spell it.
 	parent string
 }
@@ -63,6 +76,11 @@ func (m *Masker) JSON(text []byte) []byte {
 // MightBeIn is a fast test for a header or parameter. If it is false, JSON leaves the value as it is.
 func MightBeIn(name, value string) bool {
 	return len(value) >= minLength && (len(value) >= minRandom || strings.ContainsAny(value, ":= ") || headerLevel(name) > unnamed)
+}
+
+// MightBeSet is like MightBeIn, for a header that a route sets. A policy can require its value.
+func MightBeSet(name, value string) bool {
+	return len(value) >= minLength && granting.covers(value) || MightBeIn(name, value)
 }
 
 func decode(text []byte) (tree any, err error) {
@@ -91,20 +109,30 @@ func (m *Masker) object(fields map[string]any, at place) {
 		m.webKey(fields)
 		return
 	}
+	if action, isText := fields["action"].(string); isText {
+		at.denies = action != "ALLOW"
+	}
+	at.denies = at.denies != (fields["invert_match"] == true || fields["invertMatch"] == true)
 	pair, isPair := pairOf(fields, at)
+	typeName, _ := fields["type"].(string)
 	for _, field := range slices.Collect(maps.Keys(fields)) {
 		inner := at.child(field)
 		kind, isValue := valueFields[inner.parent]
 		switch {
-		case slices.Contains(identifierFields, inner.parent) && !at.isOpaque:
+		case slices.Contains(identifierFields, inner.parent) && !at.isOpaque && at.parent != "logformat":
+			m.annotations(fields[field])
 			continue
 		case isPair && (field == "key" || field == "name"):
 			inner.level = public
 		case isPair && isValue && inner.parent != "prefix": // next to a name, that is the prefix of a JWT
-			inner.level, inner.name, inner.kind = pair.level, pair.name, cmp.Or(pair.kind, kind)
+			inner.level, inner.name, inner.kind = pair.level, pair.name, kind
+			inner.purpose = pair.purpose
+		}
+		if isValue {
+			inner.kind = cmp.Or(typeKinds[typeName], inner.kind)
 		}
 		value := m.node(fields[field], inner)
-		if at.isOpaque && at.level.covers(field) && isRandom(field) { // a table of keys
+		if at.isOpaque && at.level > described && isRandom(field) { // a table of keys
 			delete(fields, field)
 			field = m.mask(field)
 		}
@@ -112,15 +140,46 @@ func (m *Masker) object(fields map[string]any, at place) {
 	}
 }
 
+// annotations masks only the proxy configuration.
+func (m *Masker) annotations(value any) {
+	entries, _ := value.(map[string]any)
+	if config, isText := entries[ProxyConfigAnnotation].(string); isText {
+		entries[ProxyConfigAnnotation] = m.Variable("", config)
+	}
+}
+
+func spellingOf(field string) string { return strings.ToLower(strings.ReplaceAll(field, "_", "")) }
+
+func isCertificateField(spelling string) bool {
+	return spelling == "pem" || spelling == "cacertificatespem"
+}
+
+// purposeOf returns the purpose of the headers in a field.
+func (at place) purposeOf(spelling string) purpose {
+	switch spelling {
+	case "match", "matches":
+		return selects
+	case "when", "principals", "permissions", "extensionproviders":
+		return grants
+	case "includeadditionalheadersincheck", "logformat":
+		return carries
+	}
+	return at.purpose
+}
+
 // child returns the place of a field.
 func (at place) child(field string) place {
-	spelling := strings.ToLower(strings.ReplaceAll(field, "_", ""))
+	spelling := spellingOf(field)
 	inner := place{parent: spelling, isOpaque: at.isOpaque || spelling == "pluginconfig" || spelling == "configuration"}
+	inner.isPath = at.isPath || slices.Contains(pathFields, spelling) || at.parent == "match" && isPathMatch(spelling)
+	inner.purpose = at.purposeOf(spelling)
+	inner.denies = at.denies != slices.Contains(negations, spelling)
 	kind, isValue := valueFields[spelling]
 	own := levelOf(field)
-	isNamed := slices.Contains(headerMaps, at.parent) && at.name == "" && !isValue && !isHeaderField(spelling)
+	isMetadata := strings.HasPrefix(field, "ISTIO_META") && (at.parent == "proxymetadata" || at.parent == "environmentvariables")
+	isNamed := isHeaderMap(at.parent) && at.name == "" && !isValue && !isHeaderField(spelling)
 	switch {
-	case at.parent == "metadata", at.parent == "environmentvariables" && strings.HasPrefix(field, "ISTIO_META_"):
+	case at.parent == "metadata", isMetadata:
 		if own > unnamed { // as in Masker.metadata
 			inner.level = own
 		}
@@ -128,12 +187,21 @@ func (at place) child(field string) place {
 		inner.level, inner.name = headerLevel(field), field
 	case isValue, at.parent == "credentials" && field == "key", at.name != "" && (field == "header" || field == "environment"):
 		inner.level, inner.name, inner.kind = at.level, at.name, kind
-	case inner.isOpaque && own != public:
+	case inner.isOpaque && own < unnamed:
+		inner.level = own
+	case inner.isOpaque:
 		inner.level = max(own, at.level)
-	case own == certain:
+	case own == certain, isCertificateField(spelling):
 		inner.level = certain
 	}
 	return inner
+}
+
+// isPathMatch recognizes the fields of Envoy's RouteMatch.
+func isPathMatch(spelling string) bool { return spelling == "prefix" || spelling == "saferegex" }
+
+func isHeaderMap(spelling string) bool {
+	return slices.Contains(headerMaps, spelling) || slices.Contains(configHeaderMaps, spelling)
 }
 
 // isHeaderField recognizes the structure around header values, where a field such as "headers" is not a map by name.
@@ -149,26 +217,26 @@ func pairOf(fields map[string]any, at place) (pair place, isPair bool) {
 		}
 	}
 	for field, value := range fields {
-		_, isValue := valueFields[strings.ToLower(strings.ReplaceAll(field, "_", ""))]
+		_, isValue := valueFields[spellingOf(field)]
 		isPair = isPair || isValue && value != nil && pair.name != ""
 	}
 	if !isPair {
 		return pair, false
-	}
-	if fields["type"] == "RegularExpression" {
-		pair.kind = Regex
 	}
 	condition := conditionKey.FindStringSubmatch(pair.name)
 	if condition != nil {
 		pair.name = condition[2]
 	}
 	pair.level = headerLevel(pair.name)
+	pair.purpose = at.purpose
 	isHeaderCondition := condition != nil && condition[1] == "request.headers"
 	switch {
 	case at.isOpaque:
 		pair.level = max(pair.level, at.level)
-	case at.parent == "when" && !isHeaderCondition && (condition == nil || pair.level == unnamed):
+	case at.parent == "when" && !isHeaderCondition && (condition == nil || pair.level <= unnamed):
 		pair.level = public // an identity or address
+	case at.parent == "when" && !isHeaderCondition:
+		pair.purpose = carries // a client cannot choose a claim
 	}
 	return pair, true
 }
@@ -185,10 +253,15 @@ func (m *Masker) leaf(text string, at place) string {
 	if slices.Contains([]string{"inlinebytes", "rawvalue", "bytes"}, at.parent) {
 		return m.encoded(text, at)
 	}
+	m.purpose = at.purpose
+	if at.name == "" || at.purpose == grants && at.denies || m.IsFormat19 {
+		m.purpose = carries
+	}
+	at.level = m.adjust(at.name, at.level)
 	isSetting := at.name == "" && !at.isOpaque
 	switch {
 	case at.kind == Regex:
-		text = m.regex(text, at.level)
+		text = maskLiterals(text, func(literal string) string { return m.value(literal, at.level) })
 	case at.kind == wildcard:
 		text = m.wildcard(text, at.level)
 	case isSetting && quantity.MatchString(text): // Envoy accepts max_tokens as a string
@@ -206,7 +279,12 @@ func (m *Masker) leaf(text string, at place) string {
 			text = m.segments(text)
 		}
 	}
-	m.uses.add(at.name, Pattern{at.kind, text})
+	if m.purpose == grants {
+		m.noteGrants(text)
+	}
+	m.purpose = carries
+	text = m.pathsIn(text, at)
+	m.uses.add(at.name, Pattern{Kind: at.kind, Text: text})
 	return text
 }
 

@@ -3,6 +3,7 @@ package credential
 import (
 	"encoding/base64"
 	"encoding/json"
+	"net"
 	"net/url"
 	"regexp"
 	"slices"
@@ -18,9 +19,12 @@ var (
 	regexSyntax = regexp.MustCompile(`\\[pPx]\{[^}]*\}|\\x..|\\[pP].|\\[0-7]{1,3}|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]])*\]|\{[\d,]*\}|` +
 		`\(\?P?<\w+>|\(\?[a-zA-Z-]*:?|[.^$|()*+?{}\[\]]`)
 
-	cookiePattern = regexp.MustCompile(`(?:([\w.-]+)=)?([^;]+)`)
-	jwtPattern    = regexp.MustCompile(`eyJ[\w-]+\.(eyJ[\w-]+)\.([\w-]{17,})`)
-	hostPattern   = regexp.MustCompile(`^([a-z0-9*-]+\.)+[a-z]+(:\d+)?$`)
+	cookiePattern = regexp.MustCompile(` *(?:([\w.-]+)=)?([^;]+)`)
+	// cookieAttribute follows RFC 6265, section 4.1.1, and its successors.
+	cookieAttribute = regexp.MustCompile(`(?i)^ *((expires|max-age|domain|path|samesite|priority)=|(secure|httponly|partitioned) *$)`)
+	passphrase      = regexp.MustCompile(`^([\w.,!?-]+)( [\w.,!?-]+)+$`)
+	jwtPattern      = regexp.MustCompile(`eyJ[\w-]+\.(eyJ[\w-]+)\.([\w-]{17,})`)
+	hostPattern     = regexp.MustCompile(`^([a-z0-9*-]+\.)+[a-z]+(:\d+)?$`)
 	// selfDescribed matches plain words such as "mysecretkey".
 	selfDescribed = regexp.MustCompile(`^[\w-]*(secret|passw)[\w-]*$`)
 
@@ -38,20 +42,18 @@ func (m *Masker) value(text string, l level) string {
 	switch {
 	case len(text) < minLength:
 		return text
+	case l > public && m.isGranted(text), m.purpose == grants && l >= granting && isPassphrase(text):
+		return m.mask(text)
 	case strings.Contains(text, "://"):
 		return m.urls(text, false)
 	case strings.Contains(text, `{"`): // such as the claims of a simulated token
 		return text
-	case l == possible && selfDescribed.MatchString(text):
+	case (l == possible || l == granting) && selfDescribed.MatchString(text):
 		return m.mask(text)
+	case l == cookies && m.IsFormat19:
+		return m.cookiesOfFormat19(text)
 	case l == cookies:
-		return replaceGroups(cookiePattern, text, func(groups []string) string {
-			own := levelOf(groups[1])
-			if own == unnamed || own == cookies {
-				own = possible
-			}
-			return m.value(groups[2], own)
-		})
+		return replaceGroups(cookiePattern, text, m.cookie)
 	}
 	return m.query(replaceBetween(valueSyntax, text, func(word, _ string) string {
 		if slices.Contains(authSchemes, strings.ToLower(word)) {
@@ -62,12 +64,30 @@ func (m *Masker) value(text string, l level) string {
 	}))
 }
 
+// cookie masks a cookie like a header of the same name.
+func (m *Masker) cookie(groups []string) string {
+	if cookieAttribute.MatchString(groups[0]) {
+		return m.paths(groups[2])
+	}
+	own := levelOf(groups[1])
+	if own == cookies {
+		own = unnamed
+	}
+	return m.value(groups[2], m.adjust(groups[1], own))
+}
+
+func isPassphrase(text string) bool {
+	words := passphrase.FindStringSubmatch(text)
+	return words != nil && !slices.Contains(authSchemes, strings.ToLower(words[1]))
+}
+
 func (m *Masker) word(word string, l level) string {
 	if token := jwtPattern.FindStringSubmatch(word); token != nil && isEncodedJSON(token[1]) {
 		// Policies read the claims, which are no credential without the signature.
 		return strings.Replace(word, token[2], m.mask(token[2]), 1)
 	}
-	if !l.covers(word) || isLocation(word, l) {
+	isCovered := l.covers(word) || l > public && !m.IsFormat19 && hasRandomCapitals(word) && !isContentHash(word)
+	if !isCovered || isLocation(word, l) {
 		return word
 	}
 	return m.mask(word)
@@ -84,7 +104,9 @@ func isLocation(word string, l level) bool {
 	case strings.HasPrefix(word, "outbound|"), strings.HasPrefix(word, "inbound|"):
 		return true
 	case strings.HasPrefix(word, "/"):
-		return l < certain || strings.Count(word, "/") > 1 && !isRandom(word)
+		return l < granting || strings.Count(word, "/") > 1 && !isRandom(word)
+	case l == granting && net.ParseIP(word) != nil:
+		return true
 	case hostPattern.MatchString(word):
 		return l < certain || strings.Contains(word, ".svc") || strings.Contains(word, ":")
 	}
@@ -97,8 +119,8 @@ func (m *Masker) wildcard(text string, l level) string {
 	return strings.Replace(text, literal, m.value(literal, l), 1)
 }
 
-// regex masks the literal parts of a regular expression, so that it keeps its structure.
-func (m *Masker) regex(expression string, l level) string {
+// maskLiterals masks the literal parts of a regular expression, so that it keeps its structure.
+func maskLiterals(expression string, mask func(literal string) string) string {
 	return replaceBetween(regexSyntax, expression, func(literal, next string) string {
 		end := len(literal)
 		isRepeated := end > 0 && next != "" && strings.Contains("*+?{", next[:1])
@@ -107,7 +129,7 @@ func (m *Masker) regex(expression string, l level) string {
 			end = len(string(runes[:len(runes)-1]))
 		}
 		end = min(end, len(literal)) // an invalid byte grows as a rune
-		return m.value(literal[:end], l) + literal[end:]
+		return mask(literal[:end]) + literal[end:]
 	})
 }
 
@@ -158,8 +180,8 @@ func (m *Masker) query(text string) string {
 		return text
 	}
 	return replaceGroups(queryPattern, text, func(groups []string) string {
-		masked := m.value(groups[2], levelOf(groups[1]))
-		m.uses.add(groups[1], Pattern{Exact, masked})
+		masked := m.value(groups[2], m.adjust(groups[1], levelOf(groups[1])))
+		m.uses.add(groups[1], Pattern{Kind: Exact, Text: masked})
 		return masked
 	})
 }

@@ -17,8 +17,7 @@ var (
 
 // AllowedMeshConfig is the text of a mesh config without what must not leave
 // the cluster: of fields that Istio's API does not have only the names stay;
-// access tokens, certificates and the values of headers become as many "x",
-// since their length is in what istiod sends; of proxyMetadata only
+// of proxyMetadata only
 // ISTIO_META_ variables and xDS switches stay, and the names of those that are no text, for which
 // istiod refuses the whole config. A text without any of that, or that is no YAML
 // object, comes back as it is.
@@ -62,23 +61,12 @@ func (f *configFilter) object(d protoreflect.MessageDescriptor, fields map[strin
 			}
 		case fd.Name() == "proxy_metadata":
 			f.metadata(value)
-		case secret(d, fd):
-			fields[key] = f.masked(value)
 		case fd.IsMap():
 			f.entries(fd.MapValue(), value)
 		case fd.Message() != nil:
 			f.value(fd.Message(), value)
 		}
 	}
-}
-
-// secret: what a field holds is for the proxy's eyes alone.
-func secret(d protoreflect.MessageDescriptor, fd protoreflect.FieldDescriptor) bool {
-	switch fd.Name() {
-	case "access_token", "pem", "ca_certificates_pem":
-		return true
-	}
-	return d.Name() == "HttpHeader" && fd.Name() == "value"
 }
 
 func (f *configFilter) value(d protoreflect.MessageDescriptor, value any) {
@@ -121,18 +109,4 @@ func (f *configFilter) metadata(value any) {
 			entries[name] = false
 		}
 	}
-}
-
-func (f *configFilter) masked(value any) any {
-	switch v := value.(type) {
-	case string:
-		mask := strings.Repeat("x", len(v))
-		f.changed = f.changed || v != mask
-		return mask
-	case []any:
-		for i := range v {
-			v[i] = f.masked(v[i])
-		}
-	}
-	return value
 }

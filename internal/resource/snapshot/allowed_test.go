@@ -49,7 +49,7 @@ func TestProxyEnvironmentIsAllowed(t *testing.T) {
 	have := b.Build().Pods[0]
 	env := []snapshot.EnvVar{
 		{Name: "OWNER", Value: "team"}, {Name: "ISTIO_META_OWNER", Value: "$(OWNER)-x"}, {Name: "TRUST_DOMAIN", Value: "td"},
-		{Name: "PROXY_CONFIG", Value: `{"tracing":{"lightstep":{"accessToken":"xxxxxx"}}}`},
+		{Name: "PROXY_CONFIG", Value: `{"tracing":{"lightstep":{"accessToken":"R~3r0s"}}}`},
 	}
 	if diff := cmp.Diff(env, have.Proxy.Env); diff != "" {
 		t.Error(diff)
@@ -64,7 +64,7 @@ func TestProxyEnvironmentIsAllowed(t *testing.T) {
 }
 
 // TestMeshConfigIsAllowed: a clean text stays as it is; of any other only what
-// must go changes, and what has a length that istiod sends keeps it.
+// must go changes. Build masks the credentials in the rest.
 func TestMeshConfigIsAllowed(t *testing.T) {
 	const clean = "# ours\nrootNamespace: infra\ndefaultConfig:\n  proxyMetadata: {ISTIO_META_DNS_CAPTURE: \"true\"}\n"
 	const full = `
@@ -80,14 +80,14 @@ extensionProviders:
     http: {path: /v1, headers: [{name: api-key, value: s3cret}]}
 `
 	const allowed = `caCertificates:
-- pem: xxxxxx
+- pem: s3cret
 extensionProviders:
 - name: otel
   opentelemetry:
     http:
       headers:
       - name: api-key
-        value: xxxxxx
+        value: s3cret
       path: /v1
     port: 4318
     service: otel.infra.svc.cluster.local

@@ -14,8 +14,12 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 )
 
-// MaskedFormat is the first format of snapshot files and saved reports in which credentials are masked.
-const MaskedFormat = 19
+const (
+	// MaskedFormat is the first format of snapshot files and saved reports in which credentials are masked.
+	MaskedFormat = 19
+	// CurrentMasksFormat is the first format with the masks of this release.
+	CurrentMasksFormat = 20
+)
 
 // NewMasker returns a Masker that keeps the placeholders of variables.
 func NewMasker() *credential.Masker { return &credential.Masker{Keep: HasVariable} }
@@ -25,6 +29,10 @@ func NewMasker() *credential.Masker { return &credential.Masker{Keep: HasVariabl
 func (s *Snapshot) MaskCredentials() {
 	m := NewMasker()
 	s.rewrite(rewriter{spec: m.JSON, variable: m.Variable})
+	m.Granted = s.Credentials.With(m.Known())
+	if m.Granted.HasGrants() {
+		s.rewriteSpecs(rewriter{spec: m.JSON})
+	}
 	known := m.Known()
 	for i := 0; known != nil && i < len(s.Gaps); i++ {
 		if gap := &s.Gaps[i]; CanHaveCredentials(gap.Object.Kind) {
@@ -48,11 +56,16 @@ func (s *Snapshot) Unmasked() *Snapshot {
 	if !known.HasValues() {
 		return s
 	}
+	return s.rewritten(rewriter{spec: known.RevealJSON, variable: func(_, value string) string { return known.Reveal(value) }})
+}
+
+// rewritten returns a copy of all clusters.
+func (s *Snapshot) rewritten(r rewriter) *Snapshot {
 	out := s
 	for name, cluster := range s.Clusters() {
-		unmasked := *cluster
-		unmasked.rewrite(rewriter{spec: known.RevealJSON, variable: func(_, value string) string { return known.Reveal(value) }})
-		out = out.WithCluster(name, &unmasked)
+		edited := *cluster
+		edited.rewrite(r)
+		out = out.WithCluster(name, &edited)
 	}
 	return out
 }
@@ -76,7 +89,7 @@ func CanHaveCredentials(kind string) bool {
 	isUnmodeled := strings.Contains(kind, ".") && kind != GatewayKind
 	return isUnmodeled || slices.Contains([]string{
 		"VirtualService", "AuthorizationPolicy", "RequestAuthentication", "WasmPlugin", "EnvoyFilter", "ProxyConfig", "Telemetry",
-		"WorkloadGroup", "HTTPRoute", "GRPCRoute", "Canary", "Rollout",
+		"WorkloadGroup", "HTTPRoute", "GRPCRoute", "Ingress", "Canary", "Rollout",
 	}, kind)
 }
 
@@ -94,6 +107,9 @@ func (s *Snapshot) rewrite(r rewriter) {
 	rewriteRows(&s.ConfigMaps, func(c *ConfigMap) (isEdited bool) {
 		c.Data, isEdited = r.texts(c.Data, "mesh")
 		return isEdited
+	})
+	rewriteRows(&s.Callers, func(c *Caller) bool {
+		return rewriteRows(&c.Targets, func(t *CallerTarget) bool { return r.probe(&t.Probe) })
 	})
 	proxies := map[*ProxyContainer]*ProxyContainer{nil: nil}
 	rewriteRows(&s.Pods, func(p *Pod) bool { return r.pod(p, proxies) })
@@ -125,8 +141,7 @@ func (s *Snapshot) rewriteSpecs(r rewriter) {
 }
 
 // rewriteRows copies the list before its first edit.
-func rewriteRows[T any](list *[]T, edit func(*T) bool) {
-	isCopy := false
+func rewriteRows[T any](list *[]T, edit func(*T) bool) (isCopy bool) {
 	row := new(T)
 	for i := range *list {
 		*row = (*list)[i]
@@ -138,6 +153,7 @@ func rewriteRows[T any](list *[]T, edit func(*T) bool) {
 		}
 		(*list)[i] = *row
 	}
+	return isCopy
 }
 
 func rewriteConfigs[S any](r rewriter, list *[]Config[S]) {
@@ -183,22 +199,46 @@ func (r rewriter) texts(texts map[string]string, key string) (_ map[string]strin
 
 // pod edits a proxy's metadata. proxies has the result for each container, because pods share them.
 func (r rewriter) pod(p *Pod, proxies map[*ProxyContainer]*ProxyContainer) (isEdited bool) {
-	p.Annotations, isEdited = r.texts(p.Annotations, "proxy.istio.io/config")
+	p.Annotations, isEdited = r.texts(p.Annotations, proxyConfigAnnotation)
 	before := p.Proxy
 	if _, isDone := proxies[before]; !isDone {
 		proxies[before] = r.container(before)
 	}
 	p.Proxy = proxies[before]
-	return isEdited || p.Proxy != before
+	return r.probes(p) || isEdited || p.Proxy != before
+}
+
+func (r rewriter) probes(p *Pod) bool {
+	before := [2]any{p.Checks, p.Startup}
+	if p.Checks != nil {
+		checks := *p.Checks
+		if checks.Scrape != nil {
+			checks.Scrape = new(*checks.Scrape)
+		}
+		isScrapeEdited := checks.Scrape != nil && r.probe(checks.Scrape)
+		if rewriteRows(&checks.Probes, r.probe) || isScrapeEdited {
+			p.Checks = new(checks)
+		}
+	}
+	if p.Startup != nil {
+		if startup := *p.Startup; rewriteRows(&startup.DirectProbes, r.probe) {
+			p.Startup = new(startup)
+		}
+	}
+	return before != [2]any{p.Checks, p.Startup}
+}
+
+func (r rewriter) probe(p *Probe) bool {
+	before := p.Path
+	p.Path = r.variable(credential.PathName, before)
+	return p.Path != before
 }
 
 func (r rewriter) container(c *ProxyContainer) *ProxyContainer {
 	edited := *c
-	isEdited := false
-	rewriteRows(&edited.Env, func(e *EnvVar) bool {
+	isEdited := rewriteRows(&edited.Env, func(e *EnvVar) bool {
 		before := e.Value
 		e.Value = r.variable(e.Name, before)
-		isEdited = isEdited || e.Value != before
 		return e.Value != before
 	})
 	if !isEdited {
@@ -213,37 +253,47 @@ func mightHaveCredential(spec any) bool {
 	case *networking.VirtualService:
 		return slices.ContainsFunc(spec.GetHttp(), routeMightHaveCredential)
 	case *security.AuthorizationPolicy:
-		return slices.ContainsFunc(spec.GetRules(), func(rule *security.Rule) bool { return len(rule.GetWhen()) > 0 })
+		return slices.ContainsFunc(spec.GetRules(), ruleMightHaveCredential)
 	case interface{ ProtoMessage() }:
 		return true
 	default: // a route of the Gateway API
 		text, _ := json.Marshal(spec) // rewriteSpec handles an error
-		return bytes.Contains(text, []byte("eader")) || bytes.Contains(text, []byte("queryParams")) || bytes.ContainsAny(text, "?@")
+		hasValues := bytes.Contains(text, []byte("eader")) || bytes.Contains(text, []byte("queryParams")) || bytes.ContainsAny(text, "?@")
+		return hasValues || credential.MightBeInPath(string(text))
 	}
+}
+
+func ruleMightHaveCredential(rule *security.Rule) bool {
+	return len(rule.GetWhen()) > 0 || slices.ContainsFunc(rule.GetTo(), func(to *security.Rule_To) bool {
+		return slices.ContainsFunc(slices.Concat(to.GetOperation().GetPaths(), to.GetOperation().GetNotPaths()), credential.MightBeInPath)
+	})
 }
 
 func routeMightHaveCredential(route *networking.HTTPRoute) bool {
 	found := route.GetDirectResponse().GetBody() != nil || headersMightHaveCredential(route.GetHeaders())
 	rewrite := route.GetRewrite()
-	found = found || strings.Contains(rewrite.GetUri()+rewrite.GetUriRegexRewrite().GetRewrite()+route.GetRedirect().GetUri(), "?")
+	paths := rewrite.GetUri() + rewrite.GetUriRegexRewrite().GetRewrite() + route.GetRedirect().GetUri()
+	found = found || strings.Contains(paths, "?")
+	paths += " " + rewrite.GetUriRegexRewrite().GetMatch() + " " + route.GetRedirect().GetPrefixRewrite()
 	for _, destination := range route.GetRoute() {
 		found = found || headersMightHaveCredential(destination.GetHeaders())
 	}
 	for _, match := range route.GetMatch() {
+		paths += " " + match.GetUri().GetExact() + match.GetUri().GetPrefix() + match.GetUri().GetRegex()
 		for _, conditions := range []map[string]*networking.StringMatch{match.GetHeaders(), match.GetWithoutHeaders(), match.GetQueryParams()} {
 			for name, m := range conditions {
 				found = found || credential.MightBeIn(name, m.GetExact()+m.GetPrefix()+m.GetRegex())
 			}
 		}
 	}
-	return found
+	return found || credential.MightBeInPath(paths)
 }
 
 func headersMightHaveCredential(headers *networking.Headers) bool {
 	request, response := headers.GetRequest(), headers.GetResponse()
 	for _, values := range []map[string]string{request.GetSet(), request.GetAdd(), response.GetSet(), response.GetAdd()} {
 		for name, value := range values {
-			if credential.MightBeIn(name, value) {
+			if credential.MightBeSet(name, value) {
 				return true
 			}
 		}

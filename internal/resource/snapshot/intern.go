@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 )
 
 // interner shares equal strings and equal label sets between objects: the pods
@@ -83,7 +85,7 @@ func (in *interner) set(m map[string]string, keep func(string) bool, last *map[s
 	return *last
 }
 
-const proxyConfigAnnotation = "proxy.istio.io/config"
+const proxyConfigAnnotation = credential.ProxyConfigAnnotation
 
 func (in *interner) lookUp(m map[string]string, keep func(string) bool) map[string]string {
 	keys := slices.Sorted(maps.Keys(m))

@@ -153,6 +153,8 @@ type Snapshot struct {
 	MentionsUnread bool `json:"-"`
 	// PredatesFormat19 is true if the snapshot file lacks filtered scrapes, CaptureDefaults and the addresses of some ztunnels.
 	PredatesFormat19 bool `json:"-"`
+	// HasEarlierMasks is true if some resources come from a snapshot file that predates CurrentMasksFormat.
+	HasEarlierMasks bool `json:"-"`
 	// MentionsFiltered is true if Mentions and AppConfigs lack the addresses that matched no service when the snapshot was saved.
 	MentionsFiltered bool `json:"-"`
 

@@ -122,6 +122,10 @@ func (w *walk) forward(t trail, r *request, to chosen, action *routev3.RouteActi
 		w.unjudged(t, "the way that Envoy selects the cluster for route "+to.route.GetName())
 		return
 	}
+	if w.proxy.needsCredential(action.GetRegexRewrite(), r.path) {
+		w.unjudged(t, "the rewrite of a masked path")
+		return
+	}
 	notFound := 503
 	switch action.GetClusterNotFoundResponseCode() {
 	case routev3.RouteAction_NOT_FOUND:

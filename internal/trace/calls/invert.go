@@ -10,6 +10,8 @@ import (
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
+
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 )
 
 // Rewrite identifies the path rewrite of a route. The zero value means that there is none.
@@ -48,7 +50,12 @@ func (r *Rules) OriginalPaths(target string) (paths []string, complete bool) {
 // invertRegex guesses the original path in several ways, and verifies each guess.
 func (r *Rules) invertRegex(rewrite *matcherv3.RegexMatchAndSubstitute, received, target string) (paths []string, complete bool) {
 	p := r.analyzer.matcher
-	guesses, inRange := p.solveGroups(rewrite, target)
+	open := p.memo.credentials.Reveal(target)
+	unmasked := credential.WithOtherValues(open, rewrite.GetSubstitution())
+	guesses, inRange := p.solveGroups(rewrite, unmasked)
+	for i := range guesses {
+		guesses[i] = credential.MaskLike(guesses[i], target)
+	}
 	for _, i := range slashPositions(received) {
 		for _, j := range slashPositions(target) {
 			guesses = append(guesses, received[:i]+target[j:])
@@ -64,7 +71,8 @@ func (r *Rules) invertRegex(rewrite *matcherv3.RegexMatchAndSubstitute, received
 			paths = append(paths, guess)
 		}
 	}
-	return paths, len(paths) > 0 || inverted || !inRange
+	isGuessed := unmasked != open // only a snapshot's source had a part of the target
+	return paths, len(paths) > 0 || inverted && !isGuessed || !inRange
 }
 
 // slashPositions returns the index of each slash, and the length of the path.
@@ -88,7 +96,7 @@ func (p *Proxy) solveGroups(rewrite *matcherv3.RegexMatchAndSubstitute, target s
 	}
 	groups := map[string]*syntax.Regexp{"0": pattern}
 	collectGroups(pattern, groups)
-	substitution, expression, end := rewrite.GetSubstitution(), "", 0
+	substitution, expression, end := p.memo.credentials.Reveal(rewrite.GetSubstitution()), "", 0
 	for _, at := range group.FindAllStringSubmatchIndex(substitution, -1) {
 		expression += regexp.QuoteMeta(substitution[end:at[0]])
 		if number := substitution[at[2]:at[3]]; groups[number] != nil {

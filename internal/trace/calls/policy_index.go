@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
+
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 )
 
 // policyIndex finds the RBAC policies that can match a host and a path. Without it, checking every
@@ -43,7 +45,7 @@ func (p *Proxy) policyIndex(rules *rbacv3.RBAC) *policyIndex {
 			}
 			for _, host := range hosts {
 				for _, path := range paths {
-					positions := x.byHost.at(host).at(path)
+					positions := x.byHost.at(host).at(credential.BeforeMask(path))
 					*positions = append(*positions, i)
 				}
 			}
@@ -54,6 +56,9 @@ func (p *Proxy) policyIndex(rules *rbacv3.RBAC) *policyIndex {
 
 // candidates returns the positions of the policies that can match a request, in ascending order.
 func (x *policyIndex) candidates(authority, path string) []int {
+	if credential.HasMask(path) { // a prefix can end inside the masked segment
+		return x.candidatesForHost(authority)
+	}
 	return x.collect(authority, func(byPath *prefixMap[[]int]) iter.Seq[*[]int] { return byPath.prefixesOf(path) })
 }
 

@@ -10,7 +10,6 @@ import (
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	rewritev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/path/rewrite/uri_template/v3"
-	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 )
 
 // headerLevel is a level of the route configuration that can change request headers.
@@ -128,15 +127,15 @@ func matched(m *routev3.RouteMatch, path string) string {
 	return path
 }
 
-// replace rewrites each match of an expression as RE2::GlobalReplace does. In the substitution, \1 is the first group. A reference
+// replaceAll rewrites each match of an expression as RE2::GlobalReplace does. In the substitution, \1 is the first group. A reference
 // to a missing group leaves the text unchanged, and an unknown escape ends the substitution.
-func (p *Proxy) replace(m *matcherv3.RegexMatchAndSubstitute, s string) string {
-	re := p.compile(m.GetPattern().GetRegex())
+func (p *Proxy) replaceAll(expression, substitution, s string) string {
+	re := p.compile(expression)
 	if re == nil {
 		return s
 	}
 	var template string
-	for rest := strings.ReplaceAll(m.GetSubstitution(), "$", "$$"); rest != ""; rest = rest[1:] {
+	for rest := strings.ReplaceAll(substitution, "$", "$$"); rest != ""; rest = rest[1:] {
 		var literal string
 		literal, rest, _ = strings.Cut(rest, `\`)
 		switch template += literal; {

@@ -6,6 +6,8 @@ import (
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
+
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 )
 
 // matches tells whether a route takes a request, and which share of those that it
@@ -37,18 +39,21 @@ func (w *walk) pathMatches(m *routev3.RouteMatch, r *request) verdict {
 	if path == "" && m.GetConnectMatcher() == nil { // only these take requests without a path
 		return no
 	}
-	same := func(s string) string { return s }
-	if sensitive := m.GetCaseSensitive(); sensitive != nil && !sensitive.GetValue() {
-		same = strings.ToLower
+	ignoresCase := m.GetCaseSensitive() != nil && !m.GetCaseSensitive().GetValue()
+	compare := func(kind credential.Kind, text string) verdict {
+		return w.proxy.compare(credential.Pattern{Kind: kind, Text: text, IgnoresCase: ignoresCase}, path)
 	}
 	switch m := m.GetPathSpecifier().(type) {
 	case *routev3.RouteMatch_Prefix:
-		return is(strings.HasPrefix(same(path), same(m.Prefix)))
+		return compare(credential.Prefix, m.Prefix)
 	case *routev3.RouteMatch_Path:
-		return is(same(path) == same(m.Path))
+		return compare(credential.Exact, m.Path)
 	case *routev3.RouteMatch_PathSeparatedPrefix:
-		rest, ok := strings.CutPrefix(same(path), same(m.PathSeparatedPrefix))
-		return is(ok && (rest == "" || rest[0] == '/'))
+		end := len(m.PathSeparatedPrefix)
+		if end < len(path) && path[end] != '/' {
+			return no
+		}
+		return compare(credential.Prefix, m.PathSeparatedPrefix)
 	case *routev3.RouteMatch_SafeRegex:
 		return w.proxy.full(m.SafeRegex.GetRegex(), path)
 	case *routev3.RouteMatch_ConnectMatcher_:

@@ -71,7 +71,7 @@ func (p *Proxy) compile(text string) *regexp.Regexp {
 
 // full matches whole strings, as all of Envoy's matchers do.
 func (p *Proxy) full(text, s string) verdict {
-	if v, isMasked := p.masked(credential.Regex, text, s); isMasked && p.compile(text) != nil {
+	if v, isMasked := p.masked(credential.Pattern{Kind: credential.Regex, Text: text}, s); isMasked && p.compile(text) != nil {
 		return v
 	}
 	key := [2]string{text, s}

@@ -166,13 +166,19 @@ var (
 	nesting = regexp.MustCompile(`^.*recursed accumulation of path '([^']*)'`)
 	// quotedResource matches a dump of a resource or patch, which might be a Secret.
 	quotedResource = regexp.MustCompile(`(\{\\*"apiVersion|map\[|\[patch: |\[?apiVersion: ).*`)
+	// quotedConfig matches the configuration of a transformer, which contains its inline patch.
+	quotedConfig = regexp.MustCompile("(?s) with config: `\n.*?\n`")
+	// quotedContent matches a value, or an invalid inline document that Kustomize tried to open as a file. The group stays.
+	quotedContent = regexp.MustCompile(`(?s)(node contents:\s).*|(decoding )[{["].*|` +
+		`(open |from )(?:\S*/|')(?:\w+:\n|(?:apiVersion|kind): \S+\n|\{).*`)
 )
 
 func (p *plan) explain(built response) error {
 	if p.err != nil {
 		return p.err
 	}
-	failure := nesting.ReplaceAllString(strings.Join(strings.Fields(built.Failure), " "), "$1")
+	failure := quotedContent.ReplaceAllString(quotedConfig.ReplaceAllString(built.Failure, ""), "${1}${2}${3}(content omitted)")
+	failure = nesting.ReplaceAllString(strings.Join(strings.Fields(failure), " "), "$1")
 	failure = quotedResource.ReplaceAllString(failure, "(content omitted)")
 	err := errors.New(strings.ReplaceAll(slashpath.From(failure), p.build.Dir.Root().Key()+"/", ""))
 	if built.LookupFailed {
