@@ -63,7 +63,10 @@ func joinTypeAndName(cmd *cobra.Command, args []string) []string {
 	switch name := cmd.Name(); {
 	case name == "access" && len(args) == 2 && workloadType(args[0]) == "service":
 		return args[1:]
-	case name == "scope", name == "explain" && len(args) == 3:
+	case name == "scope":
+		args = joinAt(0)
+		return joinAt(1)
+	case name == "explain" && len(args) == 3:
 		return joinAt(0)
 	case name == "diff" && len(args) == 2 && isTypeAndName(args[0], args[1]):
 		hasSides := cmd.Flags().Changed("base") || cmd.Flags().Changed("head")

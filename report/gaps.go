@@ -96,7 +96,7 @@ func joined(group []result.Gap) result.Gap {
 func gapsOf(a *result.Audit, p *result.Proxy) []result.Gap {
 	var out []result.Gap
 	for _, g := range a.Gaps {
-		if g.All || g.Kind == result.Unread && len(g.Proxies) == 0 || slices.Contains(g.Proxies, p.Namespace+"/"+p.Name) {
+		if g.Affects(p) {
 			out = append(out, g)
 		}
 	}

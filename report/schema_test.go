@@ -32,6 +32,7 @@ var schemas = map[string]struct {
 	"../docs/explain-report.schema.json":    {&result.Explanation{}, "ExplainReport of mesh-audit (" + result.APIVersion + ")"},
 	"../docs/access-report.schema.json":     {&result.AccessReport{}, "AccessReport of mesh-audit (" + result.APIVersion + ")"},
 	"../docs/host-report.schema.json":       {&result.HostReport{}, "HostReport of mesh-audit (" + result.APIVersion + ")"},
+	"../docs/comparison-report.schema.json": {&result.ProxyComparison{}, "ProxyComparison of mesh-audit (" + result.APIVersion + ")"},
 	"../docs/test-report.schema.json":       {&result.TestReport{}, "TestReport of mesh-audit (" + result.APIVersion + ")"},
 	"../docs/lint-report.schema.json":       {&result.Lint{}, "LintReport of mesh-audit (" + result.APIVersion + ")"},
 	"../docs/verify-report.schema.json":     {&result.Verification{}, "VerifyReport of mesh-audit (" + result.APIVersion + ")"},

@@ -15,6 +15,11 @@ const (
 // Blocking reports whether the gap makes the analysis incomplete. Unread input always does.
 func (g *Gap) Blocking() bool { return g.Kind == Unread || g.Blocks != "" }
 
+// Affects reports whether the gap can affect the configuration of a proxy.
+func (g *Gap) Affects(p *Proxy) bool {
+	return g.All || g.Kind == Unread && len(g.Proxies) == 0 || slices.Contains(g.Proxies, p.Namespace+"/"+p.Name)
+}
+
 // Blocking reports whether a document was skipped and could affect the result.
 func (d *Diagnostic) Blocking() bool { return !d.Kept && !d.Unrelated }
 

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/xdsfields"
 	"github.com/mesh-audit/mesh-audit/internal/lib/background"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/predict/envoy"
@@ -42,7 +43,9 @@ func findContentChanges(ctx context.Context, d *result.Diff, base, head Side, co
 	for _, audience := range d.Audiences {
 		audiences[audience.ID] = groups[audience.Groups[0]]
 	}
-	comparer := contentComparer{newMessageSource(base), newMessageSource(head), map[[2]proto.Message][]result.FieldChange{}, fieldCache{}}
+	comparer := contentComparer{
+		newMessageSource(base), newMessageSource(head), map[[2]proto.Message][]result.FieldChange{}, xdsfields.Cache{},
+	}
 	for i := 0; i < len(d.Changes) && ctx.Err() == nil; i++ {
 		if c := &d.Changes[i]; slices.Contains(c.Fields, "content") && c.Type != "nds" {
 			var err error
@@ -57,7 +60,7 @@ func findContentChanges(ctx context.Context, d *result.Diff, base, head Side, co
 type contentComparer struct {
 	base, head *messageSource
 	known      map[[2]proto.Message][]result.FieldChange
-	fields     fieldCache
+	fields     xdsfields.Cache
 }
 
 // compare prefers the messages that the audits retained. Workloads share those, so they cannot show
@@ -66,12 +69,12 @@ func (cc *contentComparer) compare(c *result.Change, g *result.DiffGroup) (chang
 	cluster := cc.head.Audit.Mesh.RemoteName(g.Cluster)
 	was, is := podName{g.Namespace, result.InCluster(g.Was, cluster)}, podName{g.Namespace, result.InCluster(g.Proxies[0], cluster)}
 	if c.Type == "wds" || c.Type == "wads" {
-		return fieldChanges(wds.Fields(cc.base.message(was, c)), wds.Fields(cc.head.message(is, c))), nil
+		return xdsfields.CompareJSON(wds.Fields(cc.base.message(was, c)), wds.Fields(cc.head.message(is, c))), nil
 	}
 	shared := [2]proto.Message{cc.base.retained(was, c), cc.head.retained(is, c)}
 	changes, known := cc.known[shared]
 	if !known {
-		changes, err = cc.fields.compare(envoy.WithoutWorkloadNames(shared[0]), envoy.WithoutWorkloadNames(shared[1]))
+		changes, err = cc.fields.Compare(envoy.WithoutWorkloadNames(shared[0]), envoy.WithoutWorkloadNames(shared[1]))
 		cc.known[shared] = changes
 	}
 	if len(changes) > 0 || err != nil {
@@ -85,7 +88,7 @@ func (cc *contentComparer) compare(c *result.Change, g *result.DiffGroup) (chang
 	if err != nil {
 		return nil, err
 	}
-	return cc.fields.compare(before, after)
+	return cc.fields.Compare(before, after)
 }
 
 // messageSource returns the resource or part that a change is about, or nil if a proxy does not have it.

@@ -1,4 +1,5 @@
-package change
+// Package xdsfields lists the fields that differ between two Envoy messages.
+package xdsfields
 
 import (
 	"bytes"
@@ -19,18 +20,18 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/results/fields"
 )
 
-// fieldCache compares Envoy messages, with the result that fields.Changes has for their JSON. The conversion to JSON is expensive,
+// Cache compares Envoy messages, with the result that fields.Changes has for their JSON. The conversion to JSON is expensive,
 // so it follows the differences through the wire format and converts only the innermost fields. A change usually alters
 // many messages in the same way, so it caches the results for those fields.
-type fieldCache map[differingField][]result.FieldChange
+type Cache map[differingField][]result.FieldChange
 
 type differingField struct {
 	field   protoreflect.FieldDescriptor
 	encoded [2]string
 }
 
-// compare lists the fields that differ between two messages of one type.
-func (cache fieldCache) compare(before, after proto.Message) (changes []result.FieldChange, err error) {
+// Compare lists the fields that differ between two messages of one type.
+func (cache Cache) Compare(before, after proto.Message) (changes []result.FieldChange, err error) {
 	if before == nil || after == nil {
 		return nil, nil
 	}
@@ -43,7 +44,8 @@ func (cache fieldCache) compare(before, after proto.Message) (changes []result.F
 	return cache.appendMessage(nil, "", before.ProtoReflect().Descriptor(), encoded)
 }
 
-func fieldChanges(before, after any) []result.FieldChange {
+// CompareJSON lists the fields that differ between two values that were decoded from JSON.
+func CompareJSON(before, after any) []result.FieldChange {
 	changes := fields.Changes("", before, after)
 	for i := range changes {
 		changes[i].Path = strings.TrimPrefix(changes[i].Path, ".")
@@ -52,7 +54,7 @@ func fieldChanges(before, after any) []result.FieldChange {
 }
 
 // appendMessage adds the differences between two encoded messages. prefix is empty or ends with a dot.
-func (cache fieldCache) appendMessage(
+func (cache Cache) appendMessage(
 	changes []result.FieldChange, prefix string, of protoreflect.MessageDescriptor, encoded [2][]byte,
 ) ([]result.FieldChange, error) {
 	differing, err := differingFields(of, encoded)
@@ -62,7 +64,7 @@ func (cache fieldCache) appendMessage(
 	return changes, err
 }
 
-func (cache fieldCache) appendField(changes []result.FieldChange, prefix string, f *encodedField) (_ []result.FieldChange, err error) {
+func (cache Cache) appendField(changes []result.FieldChange, prefix string, f *encodedField) (_ []result.FieldChange, err error) {
 	pairs, ok := f.nestedMessages()
 	if !ok {
 		inner, err := cache.compareAsJSON(f)
@@ -78,7 +80,7 @@ func (cache fieldCache) appendField(changes []result.FieldChange, prefix string,
 	return changes, err
 }
 
-func (cache fieldCache) compareAsJSON(f *encodedField) ([]result.FieldChange, error) {
+func (cache Cache) compareAsJSON(f *encodedField) ([]result.FieldChange, error) {
 	key := differingField{f.FieldDescriptor, [2]string{string(bytes.Join(f.records[0], nil)), string(bytes.Join(f.records[1], nil))}}
 	if changes, known := cache[key]; known {
 		return changes, nil
@@ -101,7 +103,7 @@ func (cache fieldCache) compareAsJSON(f *encodedField) ([]result.FieldChange, er
 			return nil, err
 		}
 	}
-	cache[key] = fieldChanges(decoded[0], decoded[1])
+	cache[key] = CompareJSON(decoded[0], decoded[1])
 	return cache[key], nil
 }
 

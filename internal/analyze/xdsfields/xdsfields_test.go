@@ -1,4 +1,4 @@
-package change
+package xdsfields
 
 import (
 	"encoding/json"
@@ -40,7 +40,7 @@ func randomFilter(t *testing.T, r *rand.Rand, depth int) *clusterv3.Filter {
 }
 
 func TestFieldCacheAgreesWithWholeMessages(t *testing.T) {
-	r, cache, changed := rand.New(rand.NewPCG(1, 2)), fieldCache{}, 0
+	r, cache, changed := rand.New(rand.NewPCG(1, 2)), Cache{}, 0
 	random := func() (c *clusterv3.Cluster, decoded any) {
 		c = &clusterv3.Cluster{Name: "ab"[r.IntN(2):], ConnectTimeout: durationpb.New(time.Duration(r.IntN(2)) * time.Second)}
 		if r.IntN(2) == 0 {
@@ -58,8 +58,8 @@ func TestFieldCacheAgreesWithWholeMessages(t *testing.T) {
 	for range meshtest.Seeds(1000, 5000) {
 		before, wholeBefore := random()
 		after, wholeAfter := random()
-		got, err := cache.compare(before, after)
-		want := fieldChanges(wholeBefore, wholeAfter)
+		got, err := cache.Compare(before, after)
+		want := CompareJSON(wholeBefore, wholeAfter)
 		if changed += len(want); err != nil || !reflect.DeepEqual(got, want) {
 			t.Fatalf("%v to %v: got %+v (error: %v), want %+v", before, after, got, err, want)
 		}
