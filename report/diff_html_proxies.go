@@ -55,3 +55,34 @@ func (v *diffView) workloadsCell(b *block) htmlreport.Cell {
 	slices.SortFunc(names, func(x, y string) int { return cmp.Or(order(x)-order(y), cmp.Compare(x, y)) })
 	return htmlreport.Abbreviated(listText(names, namedClients), names)
 }
+
+// chartedGrowth is the smallest change in a proxy's size, in percent, that is visible on the chart's log scale.
+const chartedGrowth = 5
+
+// sizeSection has the sizes before and after the change, with the budget. It includes a new workload only if that exceeds the budget.
+func (v *diffView) sizeSection() htmlreport.Section {
+	var limit int64
+	if v.Budget != nil {
+		limit = max(v.Budget.Limit, v.Budget.AcceptedLimit)
+	}
+	var sizes []htmlreport.SizeChange
+	for i := range v.Groups {
+		if g := &v.Groups[i]; !g.Idle {
+			sizes = append(sizes, htmlreport.SizeChange{
+				Workload: g.Namespace + "/" + workloadName(g), Proxies: len(g.Proxies), Before: g.BaseBytes.Total, After: g.HeadBytes.Total,
+			})
+		}
+	}
+	for i := range v.New {
+		if added := &v.New[i]; limit > 0 && added.Left == 0 && added.Bytes.Total > limit {
+			sizes = append(sizes, htmlreport.SizeChange{Workload: added.WorkloadName(), Proxies: len(added.Proxies), After: added.Bytes.Total})
+		}
+	}
+	section := htmlreport.SizeChangesWithLimit(sizes, limit)
+	section.Title = "Configuration size"
+	isVisible := max(v.Summary.MostGrowth.Percent(), -v.Summary.LeastGrowth.Percent()) >= chartedGrowth
+	if !isVisible && !v.exceedsLimit() {
+		section.Charts = nil
+	}
+	return section
+}

@@ -68,12 +68,17 @@ func adviceOf(rule result.LintRule) string {
 func DiffHTML(out io.Writer, d *result.Diff, input string) error {
 	environments := environmentsOf(d)
 	var pages []*htmlreport.Page
+	pageOf := map[*result.Diff]*htmlreport.Page{}
 	var sections []htmlreport.Section
 	var owners [][]environment // of each section, because environments share equal sections
 	for _, same := range withSameResults(environments) {
 		for i, e := range same {
 			e.prefix = prefixOf(same)
 			own := e.page(input)
+			pageOf[e.Diff] = own
+			if len(pages) > 0 && e.Result == result.GatePassed { // only the first result and the red ones have cards
+				own.Stats = nil
+			}
 			if i == 0 {
 				pages = append(pages, own)
 			}
@@ -87,22 +92,27 @@ func DiffHTML(out io.Writer, d *result.Diff, input string) error {
 		}
 	}
 	for i := range sections {
-		if len(owners[i]) < len(environments) {
-			sections[i].Title = prefixOf(owners[i]) + sections[i].Title
+		if len(owners[i]) == len(environments) {
+			continue
 		}
+		title := prefixOf(owners[i]) + sections[i].Title
+		for _, e := range owners[i] {
+			relinkDigests(pageOf[e.Diff], sections[i].Title, title)
+		}
+		sections[i].Title = title
 	}
 	page := pages[0]
-	page.Sections = sections
-	for _, other := range pages[1:] {
-		other.Verdict.Text = joinSentences(other.Verdict.Text, other.Summary)
-		page.Alerts = append(append(page.Alerts, other.Verdict), other.Alerts...)
-		page.Digests = append(page.Digests, other.Digests...)
-	}
+	page.Sections, page.Others = sections, pages[1:]
 	return page.Write(out)
 }
 
-// chartedGrowth is the smallest change in a proxy's size, in percent, that is visible on the chart's log scale.
-const chartedGrowth = 5
+func relinkDigests(page *htmlreport.Page, oldTitle, newTitle string) {
+	for i := range page.Digests {
+		if page.Digests[i].Section == oldTitle {
+			page.Digests[i].Section = newTitle
+		}
+	}
+}
 
 // heading splits the headline after its first sentence.
 func (e environment) heading() (first htmlreport.Message, rest string) {
@@ -161,23 +171,8 @@ func (e environment) page(input string) *htmlreport.Page {
 	if next.command != "" {
 		page.Add(htmlreport.Section{Title: "How to accept", Listings: []htmlreport.Listing{{Title: next.accept, Code: next.command, Open: true}}})
 	}
-	var sizes []htmlreport.SizeChange
-	for i := range d.Groups {
-		g := &d.Groups[i]
-		if g.Idle {
-			continue
-		}
-		sizes = append(sizes, htmlreport.SizeChange{
-			Workload: g.Namespace + "/" + workloadName(g), Proxies: len(g.Proxies), Before: g.BaseBytes.Total, After: g.HeadBytes.Total,
-		})
-	}
-	sizeSection := htmlreport.SizeChanges(sizes)
-	sizeSection.Title = "Configuration size"
-	if max(d.Summary.MostGrowth.Percent(), -d.Summary.LeastGrowth.Percent()) < chartedGrowth {
-		sizeSection.Charts = nil
-	}
 	page.Add(view.orderSection(), view.changesSection(),
-		view.oneSidedSection(removedHeading, d.Gone), view.oneSidedSection(addedHeading, d.New), sizeSection, view.inputsSection(),
+		view.oneSidedSection(removedHeading, d.Gone), view.oneSidedSection(addedHeading, d.New), view.sizeSection(), view.inputsSection(),
 		findingsSection(fixedFindings, d.Findings.Fixed, nil), limitations)
 	return page
 }

@@ -20,6 +20,9 @@ type Chart struct {
 	Treemap  *Tile         `json:"treemap,omitempty"`
 	Changes  []SizeChange  `json:"changes,omitempty"`
 	Timeline *Timeline     `json:"timeline,omitempty"`
+	// Limit is the size limit to draw with Changes, in bytes per proxy, or 0. The first Above workloads have a proxy that exceeds it.
+	Limit int64 `json:"limit,omitempty"`
+	Above int   `json:"above,omitempty"`
 }
 
 // Matrix shows how much configuration the proxies of each namespace receive for the services of each other.
@@ -82,9 +85,13 @@ func (c SizeChange) magnitude() int64 {
 const chartedChanges = 20
 
 // SizeChanges returns the before-and-after section. It averages the entries for the same workload.
-func SizeChanges(groups []SizeChange) Section {
-	sums := map[string]SizeChange{}
+func SizeChanges(groups []SizeChange) Section { return SizeChangesWithLimit(groups, 0) }
+
+// SizeChangesWithLimit also marks the workloads that have a proxy above a limit, and lists them first. The limit is in bytes; 0 is none.
+func SizeChangesWithLimit(groups []SizeChange, limit int64) Section {
+	sums, isAbove := map[string]SizeChange{}, map[string]bool{}
 	for _, g := range groups {
+		isAbove[g.Workload] = isAbove[g.Workload] || limit > 0 && g.After > limit
 		sum, n := sums[g.Workload], int64(g.Proxies)
 		sums[g.Workload] = SizeChange{g.Workload, sum.Proxies + g.Proxies, sum.Before + n*g.Before, sum.After + n*g.After}
 	}
@@ -100,18 +107,35 @@ func SizeChanges(groups []SizeChange) Section {
 	slices.SortFunc(changes, func(a, b SizeChange) int {
 		return cmp.Or(cmp.Compare(b.magnitude(), a.magnitude()), cmp.Compare(a.Workload, b.Workload))
 	})
-	table := NewTable("Configuration size per proxy for all changed workloads", "Workload", "Proxies", "Before", "After", "Change")
-	table.Collapsed = true
-	for _, c := range changes {
-		percent := result.Growth{Base: c.Before, Head: c.After}.Percent()
-		table.Add(Text(c.Workload), Int(c.Proxies), Bytes(c.Before), Bytes(c.After), Number(int64(1000*percent), fmt.Sprintf("%+.1f%%", percent)))
-	}
 	top := changes[0]
 	finding := fmt.Sprintf("Workload %s has the largest total change in configuration size. Its size per proxy changes from %s to %s.",
 		top.Workload, textui.Bytes(top.Before), textui.Bytes(top.After))
+	if top.Before == 0 {
+		finding = fmt.Sprintf("The new workload %s gets %s of configuration per proxy.", top.Workload, textui.Bytes(top.After))
+	}
+	above := slices.DeleteFunc(slices.Clone(changes), func(c SizeChange) bool { return !isAbove[c.Workload] })
+	changes = slices.Concat(above, slices.DeleteFunc(changes, func(c SizeChange) bool { return isAbove[c.Workload] }))
+	if len(above) > 0 {
+		finding += " " + textui.Count(len(above), "changed workload is", "changed workloads are") + " above the limit."
+	}
+	table := NewTable("Configuration size per proxy for all changed workloads", "Workload", "Proxies", "Before", "After", "Change", "Budget")
+	table.Collapsed = true
+	for _, c := range changes {
+		percent := result.Growth{Base: c.Before, Head: c.After}.Percent()
+		change, budget := fmt.Sprintf("%+.1f%%", percent), ""
+		if c.Before == 0 {
+			change = "new"
+		}
+		if isAbove[c.Workload] {
+			budget = "above the limit"
+		}
+		table.Add(Text(c.Workload), Int(c.Proxies), Bytes(c.Before), Bytes(c.After), Number(int64(1000*percent), change), Text(budget))
+	}
+	table.omitEmptyColumns()
 	if len(changes) > chartedChanges {
 		finding += fmt.Sprintf(" The chart shows %d of %s changed workloads.", chartedChanges, textui.Number(len(changes)))
 		changes = changes[:chartedChanges]
 	}
-	return Section{Title: "Before and after", Charts: []Chart{{Finding: finding, Changes: changes}}, Tables: []*Table{table}}
+	chart := Chart{Finding: finding, Changes: changes, Limit: limit, Above: min(len(above), len(changes))}
+	return Section{Title: "Before and after", Charts: []Chart{chart}, Tables: []*Table{table}}
 }

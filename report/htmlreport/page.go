@@ -30,6 +30,8 @@ type Page struct {
 	Digests     []Digest
 	Stats       []Stat
 	Sections    []Section
+	// Others are further results, such as those of other environments. The header shows each in a block, without its sections.
+	Others []*Page
 }
 
 // Message is a sentence with an optional emphasized label, such as "BREAKING:".
@@ -37,6 +39,9 @@ type Message struct {
 	Style       textui.Style
 	Label, Text string
 }
+
+// String returns the label and the sentence as plain text.
+func (m Message) String() string { return strings.TrimSpace(m.Label + " " + m.Text) }
 
 // Digest is a short list in the header. The label of each line is a marker, such as "+".
 type Digest struct {

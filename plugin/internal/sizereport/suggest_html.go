@@ -118,7 +118,8 @@ func proposalSections(r *suggest.Report) (proposals, risks htmlreport.Section, e
 	for _, outcome := range suggest.Outcomes { // most severe first, in case the table is truncated
 		hosts, omittedBy := omittedHosts(r, outcome)
 		for _, host := range hosts {
-			omitted.Add(htmlreport.Text(textui.Examples(omittedBy[host], 3)), htmlreport.Text(host), htmlreport.Text(outcomeTexts[outcome]))
+			sidecars := htmlreport.Abbreviated(textui.Examples(omittedBy[host], 3), omittedBy[host])
+			omitted.Add(sidecars, htmlreport.Text(host), htmlreport.Text(outcomeTexts[outcome]))
 		}
 	}
 	risks = outcomes.Section("This section shows what happens if a workload sends a request to a host that its new Sidecar does not import.")

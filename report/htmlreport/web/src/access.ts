@@ -48,6 +48,7 @@ export function drawAccessMatrix(matrix: AccessMatrix, label: string, width: num
     subject: "Client",
     subjects: "Clients",
     legend: `Destinations ${state}`,
+    hasCounts: true,
     format: integer,
     value: (c: AccessCell) => c.targets,
     tooltip: (c: AccessCell) => count(c.targets, "destination", "destinations"),

@@ -8,6 +8,8 @@ export interface Chart {
   treemap?: Tile;
   changes?: SizeChange[];
   timeline?: Timeline;
+  limit?: number;
+  above?: number;
 }
 
 export interface Matrix {

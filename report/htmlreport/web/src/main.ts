@@ -19,7 +19,7 @@ function draw(chart: Chart, width: number, signal: AbortSignal): Node[] {
   if (chart.access) return drawAccessMatrix(chart.access, chart.finding, width, signal);
   if (chart.graph) return drawGraph(chart.graph, chart.finding, width);
   if (chart.treemap) return drawTreemap(chart.treemap, chart.finding, width);
-  if (chart.changes) return drawChanges(chart.changes, chart.finding, width);
+  if (chart.changes) return drawChanges(chart.changes, chart, width);
   if (chart.timeline) return drawTimeline(chart.timeline, chart.finding, width);
   return [];
 }

@@ -20,6 +20,8 @@ export interface MatrixModel<C extends Cell> {
   legend: string;
   /** Selects the color of the cells. */
   className?: string;
+  /** Set if the values are counts, for which one must look clearly different from none. */
+  hasCounts?: boolean;
   format(value: number): string;
   value(c: C): number;
   tooltip(c: C): string;
@@ -53,7 +55,7 @@ function drawGrid<C extends Cell>(matrix: MatrixModel<C>, label: string, width: 
     marginBottom: 10,
     x: { ...axis(matrix.columns), axis: "top", label: "Service namespace", tickRotate: rotated ? -90 : 0 },
     y: { ...axis(matrix.rows), label: `${matrix.subject} namespace` },
-    opacity: { domain: [0, matrix.max], range: [0.12, 1], clamp: true },
+    opacity: { domain: [0, matrix.max], range: [matrix.hasCounts ? 0.5 : 0.12, 1], clamp: true },
     marks: [
       frame({ fill: "var(--page)" }),
       cell(matrix.cells, {
@@ -118,7 +120,8 @@ export function drawMatrix<C extends Cell>(matrix: MatrixModel<C>, label: string
   show();
   restore();
 
-  const ramp = element("div", "ramp", ...[0, matrix.max / 2, matrix.max].map((tick) => element("span", "", matrix.format(tick))));
+  const ticks = matrix.hasCounts ? [1, matrix.max] : [0, matrix.max / 2, matrix.max];
+  const ramp = element("div", matrix.hasCounts ? "ramp counts" : "ramp", ...ticks.map((tick) => element("span", "", matrix.format(tick))));
   const pickers = element("div", "controls", element("label", "", `${matrix.subjects} in`, from), element("label", "", "Services in", to));
   const grid = element("div", matrix.className ?? "", svg, element("div", "legend", matrix.legend, ramp));
   return [element("div", "matrix", grid, element("div", "inspector", pickers, details))];

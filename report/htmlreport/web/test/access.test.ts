@@ -47,6 +47,10 @@ test("a large selection is a matrix whose cells count destinations", async (t) =
   const page = await open(t, report("html", ["access", "-f", file, "--inject", "all"]));
   assert.equal(await page.locator(".graph").count(), 0);
   assert.equal(await page.locator(".cells rect", { hasText: "→ team-7\n" }).count(), 0);
+  const opacities = await page
+    .locator(".cells rect")
+    .evaluateAll((cells) => cells.map((cell) => Number(cell.getAttribute("fill-opacity"))));
+  assert.ok(Math.min(...opacities) >= 0.5);
   await page.locator(".cells rect", { hasText: /^team-9 → team-8\s+4 destinations$/ }).click();
   await assertInView(page, page.locator(".inspector h3"));
   assert.match(await page.locator(".inspector").innerText(), /4 destinations reachable.*→ app-108\.team-8:80/s);

@@ -142,3 +142,12 @@ test("the manifests of suggest can be copied", async (t) => {
   assert.match(copied, /kind: Sidecar/);
   assert.equal(copied, await section.locator("pre").textContent());
 });
+
+test("suggest finds every host that a Sidecar drops", async (t) => {
+  const file = save("eight.json", Array.from({ length: 80 }, (_, i) => application(`team-${i % 8}`, `app-${i}`)).join(""));
+  const page = await open(t, report("html", ["suggest", "-f", file, "--inject", "all"]));
+  const table = page.locator("#risks details", { hasText: "All hosts that the Sidecars would stop importing" }).first();
+  await table.locator("summary").first().click();
+  await table.getByRole("searchbox").fill("team-7/default");
+  assert.match(await table.locator("output").innerText(), / of 70$/); // the Services of the other seven namespaces
+});

@@ -33,8 +33,8 @@ export function save(name: string, content: string): string {
   return file;
 }
 
-export function report(format: string, args: string[]): string {
-  const result = spawnSync(plugin, [...args, "-o", format], { encoding: "utf8", maxBuffer: 1 << 28 });
+export function report(format: string, args: string[], cwd?: string): string {
+  const result = spawnSync(plugin, [...args, "-o", format], { cwd, encoding: "utf8", maxBuffer: 1 << 28 });
   assert.ok(result.stdout, `${args.join(" ")}: ${result.error ?? result.stderr}`);
   return result.stdout;
 }

@@ -1,0 +1,65 @@
+// Checks the pages of failed checks: several environments, and a budget.
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { dirname } from "node:path";
+import { test } from "node:test";
+import { application, manifest, open, report, save, screenshot } from "./harness";
+
+const mesh = application("shop", "web") + application("shop", "cart") + application("data", "db");
+const entries = (n: number) =>
+  manifest("networking.istio.io/v1", "ServiceEntry", "shop", "partners", {
+    hosts: Array.from({ length: n }, (_, i) => `partner-${i}.example`),
+    exportTo: ["."],
+    resolution: "DNS",
+    ports: [{ name: "tls", number: 443, protocol: "TLS" }],
+  });
+
+/** Returns a repository whose change exceeds the budget in prod, and deletes a Service in staging. */
+function twoRedEnvironments(): string {
+  const root = dirname(
+    save("red/.mesh-audit.yaml", "environments: {prod: prod, staging: staging}\ninject: all\nfail-on: [lost, size>40kB]\n"),
+  );
+  save("red/prod/mesh.json", mesh + entries(1));
+  save("red/staging/mesh.json", mesh);
+  const git = (...args: string[]) =>
+    execFileSync("git", ["-c", "user.name=test", "-c", "user.email=test@example.com", ...args], { cwd: root });
+  git("init", "-q");
+  git("add", "-A");
+  git("commit", "-qm", "base");
+  save("red/prod/mesh.json", mesh + entries(40));
+  save("red/staging/mesh.json", application("shop", "web") + application("data", "db"));
+  return root;
+}
+
+test("each red environment has its own next step, cards and link to its changes", async (t) => {
+  const page = await open(t, report("html", ["diff", "--base", "HEAD"], twoRedEnvironments()));
+  await screenshot(page, "two-red-environments");
+  assert.match(await page.title(), /^mesh-audit diff: (prod|staging): (BREAKING|FAILED): /);
+  const [first = "", second = ""] = (await page.locator("header").innerText())
+    .split(/^(?=(?:prod|staging): (?:BREAKING|FAILED))/m)
+    .slice(1);
+  const [prod, staging] = first.startsWith("prod") ? [first, second] : [second, first];
+  assert.match(prod, /size>40kB.*Next: .*Hosts with new failures\s+0\s/s);
+  assert.match(staging, /Service shop\/cart.*Next: .*Hosts with new failures\s+1\s/s);
+  assert.doesNotMatch(prod, /Service shop\/cart/);
+  const links = await page.locator(".digest a").evaluateAll((anchors) => anchors.map((a) => a.getAttribute("href")));
+  assert.deepEqual(links.sort(), ["#prod-proxy-configuration", "#staging-proxy-configuration"]);
+  for (const link of links) assert.equal(await page.locator(`section${link}`).count(), 1);
+});
+
+test("a failed budget draws the limit, and marks the workloads above it", async (t) => {
+  // Only the sidecars in shop receive the new hosts. The one in data grows by a Service, and stays below the limit.
+  const sides = [save("small.json", mesh + entries(1)), save("large.json", mesh + entries(40) + application("data", "cache"))];
+  const page = await open(t, report("html", ["diff", ...sides, "--inject", "all", "--fail-on", "size>40kB"]));
+  await screenshot(page, "budget");
+  const section = page.locator("#configuration-size");
+  assert.match((await section.locator("svg .limit text").textContent()) ?? "", /40\.0 kB/);
+  const marked = await section.locator("svg .above title").allTextContents();
+  assert.deepEqual(marked.map((title) => title.split("\n")[0]).sort(), ["shop/cart", "shop/web"]);
+  await section.locator("summary").click();
+  assert.deepEqual((await section.locator("tr", { hasText: "above the limit" }).locator("td:first-child").allInnerTexts()).sort(), [
+    "shop/cart",
+    "shop/web",
+  ]);
+  assert.equal(await section.locator("tbody tr", { hasText: "data/db" }).count(), 1);
+});
