@@ -40,7 +40,7 @@ test("each red environment has its own next step, cards and link to its changes"
     .slice(1);
   const [prod, staging] = first.startsWith("prod") ? [first, second] : [second, first];
   assert.match(prod, /size>40kB.*Next: .*Hosts with new failures\s+0\s/s);
-  assert.match(staging, /Service shop\/cart.*Next: .*Hosts with new failures\s+1\s/s);
+  assert.match(staging, /Next: .*Service shop\/cart.*Hosts with new failures\s+1\s/s);
   assert.doesNotMatch(prod, /Service shop\/cart/);
   const links = await page.locator(".digest a").evaluateAll((anchors) => anchors.map((a) => a.getAttribute("href")));
   assert.deepEqual(links.sort(), ["#prod-proxy-configuration", "#staging-proxy-configuration"]);
