@@ -3,6 +3,7 @@ package render
 import (
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
@@ -57,6 +58,49 @@ func (s *step) unreferencedChart() release.Release {
 		return true
 	})
 	return release.Release{Digest: source.Digest(inputs...), OmitsRoutes: true}
+}
+
+// kindWithoutService matches the kinds that are no Service, and from which no controller creates one.
+var kindWithoutService = regexp.MustCompile(`^(Deployment|StatefulSet|DaemonSet|Pod|(Cron)?Job|ConfigMap|\w*Secret|ServiceAccount|` +
+	`\w*Role(Binding)?|PersistentVolume\w*|\w+Autoscaler|PodDisruptionBudget|NetworkPolicy|\w+Monitor|PrometheusRule|Namespace)$`)
+
+// lacksServices reports a chart directory without dependencies, whose templates all show that they create no Service.
+func lacksServices(chart source.Path) bool {
+	metadata, err := helm.ReadMetadata(chart)
+	if err != nil || !chart.IsDir() || len(metadata.Dependencies) > 0 || chart.Join("charts").IsDir() {
+		return false
+	}
+	for _, file := range filesBelow(chart.Join("templates")) {
+		text, err := file.Read()
+		if err != nil {
+			return false
+		}
+		if strings.HasPrefix(file.Base(), "_") || documentation.MatchString(file.Base()) {
+			continue
+		}
+		for _, doc := range source.Cut("", templateComment.ReplaceAll(text, nil)) {
+			if mayCreateService(withoutComments(string(doc.Text))) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+var (
+	// topLevelOutput matches an action at the start of a line that can print a whole resource.
+	topLevelOutput = regexp.MustCompile(`(?m)^\{\{-?\s*(include|template|tpl|toYaml|\.)[^|]*(\}\}|\|\s*toYaml)`)
+	anyKind        = regexp.MustCompile(`(?m)^kind: *(.*?)\s*$`)
+)
+
+func mayCreateService(document string) bool {
+	kinds := anyKind.FindAllStringSubmatch(document, -1)
+	if len(kinds) == 0 {
+		prints := func(action string) bool { return !controlAction.MatchString(action) }
+		return len(literalsOf(document)) > 0 || slices.ContainsFunc(templateAction.FindAllString(document, -1), prints)
+	}
+	isOther := func(kind []string) bool { return !kindWithoutService.MatchString(kind[1]) }
+	return topLevelOutput.MatchString(document) || slices.ContainsFunc(kinds, isOther)
 }
 
 var documentation = regexp.MustCompile(`\.md$|^NOTES\.txt$`)

@@ -124,6 +124,7 @@ func (s *step) mergeValuesFlag(in *installation) {
 // omitChart replaces the step's results with an unrendered release, so that a comparison still reports changes to the chart.
 func (s *step) omitChart(r release.Release, reason string) {
 	s.docs, s.releases, s.gaps, s.charts = nil, nil, nil, nil
+	r.LacksServices = lacksServices(s.entry.path)
 	s.omit(r, result.Unmodelled,
 		reason+", so the chart was not analyzed. To include the chart, add its directory "+
 			effect.ToInput+", or the chart to the \"releases\" list in .mesh-audit.yaml.")

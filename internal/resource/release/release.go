@@ -59,6 +59,8 @@ type Release struct {
 	// OmitsRoutes and OmitsBackends report that the templates that were not rendered define routes or policies,
 	// and Services or workloads. They are false if the chart is not available.
 	OmitsRoutes, OmitsBackends bool
+	// LacksServices reports that the templates of a chart that was not rendered show that it creates no Service.
+	LacksServices bool
 	// InvalidTemplates are the files of a partly rendered chart that fail with any values.
 	InvalidTemplates []string
 	// InvalidResources are the files that make a Kustomize build fail.
