@@ -115,7 +115,8 @@ func (c *Change) unrenderedTemplates(r releaseEdit, versions partVersions) []Unu
 		for _, edited := range r.unrenderedInputs(path) {
 			own := r.template(edited)
 			relevance := e.relevance(own)
-			if r.before == nil { // a new release loses no request
+			isHarmless := relevance == MayBeDeployed && newSwitches{c, r}.onlyAddsDeadBranches(own)
+			if r.before == nil || isHarmless { // a new release loses no request
 				relevance = min(relevance, NotRendered)
 			}
 			if relevance > found[edited].Relevance && (r.after != nil || relevance == deployed) {
