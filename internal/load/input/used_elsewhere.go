@@ -3,8 +3,14 @@ package input
 import (
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/validation"
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
@@ -31,9 +37,50 @@ func usesOf(mesh *snapshot.Snapshot, manifests *render.Summary) func(source.ID) 
 			lacksManifest := ns.Implied || ns.Placeholder() || ns.Annotations[snapshot.AssumedAnnotation] != ""
 			ids[source.ID{Kind: ns.Kind, Name: ns.Name}] = lacksManifest || mesh.Running()
 		}
+		for i := range mesh.Istiods { // variables can rename its class and its controller
+			for _, variable := range mesh.Istiods[i].Env {
+				ids[source.ID{Kind: "GatewayClass", Name: variable.Value}] = true
+			}
+		}
+		for _, value := range mesh.Overrides.Env {
+			ids[source.ID{Kind: "GatewayClass", Name: value}] = true
+		}
+		for i := range mesh.Routing {
+			spec, isGateway := mesh.Routing[i].Spec.(*gatewayv1.GatewaySpec)
+			if isGateway && strings.Contains(string(spec.GatewayClassName), "istio") {
+				ids[source.ID{Kind: "Gateway", Name: mesh.Routing[i].Name}] = true // an overlay can patch the class
+			}
+		}
 		return ids
 	})
 	return func(id source.ID) bool { return used()[id] }
+}
+
+// namespacesOf returns the value of render.Change.UsesNamespace. readings are the manifests of the mesh.
+func namespacesOf(mesh *snapshot.Snapshot, readings ...*reading) func(string) bool {
+	used := sync.OnceValue(func() map[string]bool {
+		readings = slices.DeleteFunc(readings, func(r *reading) bool { return r == nil })
+		names := namesInMeshResources(manifestsOf(readings))
+		for _, name := range []string{"istio-system", metav1.NamespaceSystem} { // every proxy needs istiod and DNS
+			names[name] = true
+		}
+		for i := range mesh.Namespaces {
+			names[mesh.Namespaces[i].Name] = true
+		}
+		for key := range placeholder.NamedServices(mesh) {
+			names[key.Namespace] = true
+		}
+		return names
+	})
+	// The real namespace of manifests that specify none can be any.
+	isGuessed := func(o load.Object) bool {
+		m, hasMetadata := o.Obj.(metav1.Object)
+		return o.NoNamespace && hasMetadata && m.GetNamespace() == metav1.NamespaceDefault
+	}
+	return func(name string) bool {
+		hasGuess := func(files *load.Result) bool { return slices.ContainsFunc(files.Objects, isGuessed) }
+		return used()[name] || len(validation.IsDNS1123Label(name)) > 0 || slices.ContainsFunc(manifestsOf(readings), hasGuess)
+	}
 }
 
 // servicesOf returns the value of render.Change.ServicesOf for a mesh and its manifests.

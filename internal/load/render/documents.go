@@ -2,6 +2,7 @@ package render
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
 	"path"
 	"regexp"
@@ -23,7 +24,9 @@ type document struct {
 	role   role
 	form   form
 	digest string // of the content that can affect traffic, whatever its layout
-	// manifest is set for the role workload.
+	// trafficDigest, if it is set, omits more harmless content. Acceptance files depend on digest.
+	trafficDigest string
+	// manifest is set for a decoded workload, route or policy.
 	manifest *source.Document
 }
 
@@ -31,7 +34,7 @@ type document struct {
 type role int
 
 const (
-	trafficRule    role = iota // a route, policy or Istio setting, which can affect any environment
+	trafficRule    role = iota // a route, policy or Istio setting; see Change.reaches
 	servicePort                // matters if an environment uses the Service
 	namespaceLabel             // matters if an environment uses the namespace
 	workload                   // also a Flux or Argo CD resource; matters below the paths of the input, or if the input needs it
@@ -156,9 +159,11 @@ func decodedDocuments(doc *source.Document, content any) (docs []document) {
 	switch weight := weightOf(doc); {
 	case weight == weightControlPlane:
 		add(trafficRule, effect.SignificantValues(fields, true))
+		docs[0].trafficDigest = source.Digest(withoutLogging(effect.SignificantValues(fields, true)))
 	case doc.Kind == "Telemetry": // it decides no request
 	case weight >= weightRoute, isNetworkRule(doc, fields):
 		add(trafficRule, istioMetadata(fields), fields["spec"], fields["specs"], fields["data"])
+		docs[0].manifest = doc
 	case doc.Kind == "Service" && doc.Group == "":
 		spec, _ := fields["spec"].(map[string]any)
 		ports, _ := spec["ports"].([]any)
@@ -221,7 +226,7 @@ func changedDocuments(before, after []document) (removed, added []document) {
 	return unpaired(before, after, document.version), unpaired(after, before, document.version)
 }
 
-func (d document) version() string { return d.digest }
+func (d document) version() string { return cmp.Or(d.trafficDigest, d.digest) }
 
 // versionOfAll identifies some documents, in any order.
 func versionOfAll(docs []document) string {

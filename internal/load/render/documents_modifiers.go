@@ -91,6 +91,7 @@ func identitiesIn(text []byte) []document {
 	for i := range docs {
 		docs[i].form = asModifier
 		docs[i].digest = ""
+		docs[i].trafficDigest = ""
 	}
 	return docs
 }

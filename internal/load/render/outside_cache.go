@@ -1,5 +1,7 @@
 package render
 
+import "github.com/mesh-audit/mesh-audit/internal/load/render/source"
+
 // outsideCache has what the files outside the environments share, because a change can add thousands of them.
 // Each path is a source.Path.Key, because the Paths of different calls of Open are not equal. The zero value is ready to use.
 type outsideCache struct {
@@ -12,7 +14,10 @@ type outsideCache struct {
 	nearbyUsers  byPath[map[string][]string]
 	partlyRead   byPath[bool]
 	applications byPath[*newApplication]
-	workloads    []document // see repositoryWorkloads
+	workloads    []document               // see repositoryWorkloads
+	gateways     map[source.ID][]document // see gatewayResources
+	moved        claims                   // see mayBeMovedToUsedNamespace
+	istiod       []byte                   // see editedIstiod
 }
 
 type byPath[V any] map[string]V

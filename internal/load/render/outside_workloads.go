@@ -13,7 +13,7 @@ import (
 // neededWorkloads returns the workloads and controllers that an edit of an unread file takes away from the environment.
 func (c *Change) neededWorkloads(before, after []document) (needed []document) {
 	for _, doc := range unpaired(before, after, document.version) {
-		if doc.manifest != nil && (c.emptiesService(doc.manifest, after) || c.prunesInput(doc)) {
+		if doc.role == workload && doc.manifest != nil && (c.emptiesService(doc.manifest, after) || c.prunesInput(doc)) {
 			doc.role = trafficRule
 			needed = append(needed, doc)
 		}
