@@ -40,7 +40,7 @@ func publicCommand(cmd *cobra.Command) string {
 	words := []string{cmd.CommandPath(), shell.Join(cmd.Flags().Args()...)}
 	cmd.Flags().Visit(func(flag *pflag.Flag) {
 		global := cmd.InheritedFlags().Lookup(flag.Name) != nil && !slices.Contains(publicGlobalFlags, flag.Name)
-		if global || slices.Contains([]string{"output", "report-dir", "all", "show", "type", "settings-from", "accept"}, flag.Name) {
+		if global || slices.Contains([]string{"output", "report-dir", "all", "show", "type", "accept"}, flag.Name) {
 			return
 		}
 		name, values := "--"+flag.Name, []string{flag.Value.String()}

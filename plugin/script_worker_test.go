@@ -177,12 +177,21 @@ func (w *worker) stop() error {
 
 // runInWorker returns the exit status of a command, and makes its output the script's stdout and stderr.
 func runInWorker(ts *testscript.TestScript, args []string) int {
+	result := runAside(ts, args)
+	fmt.Fprintf(ts.Stdout(), "%s", result.Stdout)
+	fmt.Fprintf(ts.Stderr(), "%s", result.Stderr)
+	if result.Status != 0 {
+		requireWayToGreen(ts, args, result)
+	}
+	return result.Status
+}
+
+// runAside runs a command without showing its output to the script.
+func runAside(ts *testscript.TestScript, args []string) commandResult {
 	pool := ts.Value(workersKey{}).(*workerPool)
 	result, err := pool.run(commandRequest{ts.MkAbs("."), args, scriptEnvironment(ts)})
 	ts.Check(err)
-	fmt.Fprintf(ts.Stdout(), "%s", result.Stdout)
-	fmt.Fprintf(ts.Stderr(), "%s", result.Stderr)
-	return result.Status
+	return result
 }
 
 // scriptField reads state for which testscript has no accessor.

@@ -167,6 +167,11 @@ func checkAcceptOffer(t *testing.T, d *result.Diff, conditions []gate.Condition)
 		return
 	}
 	accepted := d.Unaccepted() // a copy
+	for _, r := range deciding(d.Reasons) {
+		if reason.LacksProxies(r.Code) { // verdict adds this gap
+			accepted.Gaps = append(accepted.Gaps, effect.Unknown(r.Code, result.Ref{}, effect.Message{}))
+		}
+	}
 	file := &accept.File{Reason: "Intended"}
 	file.Cover(accepted, gate.Blocks(conditions), strings.Clone)
 	accept.Apply(accepted, []*accept.File{file}, strings.Clone)

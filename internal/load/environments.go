@@ -20,6 +20,8 @@ type Versions struct {
 	// Choices each select one environment. They are suggested as arguments for Command.
 	Choices []render.Choice
 	Command string
+	// InSettings reports that an environment of the settings file has the paths, so that no flag resolves the conflict for a job.
+	InSettings bool
 
 	installers []render.Installer
 }
@@ -33,6 +35,9 @@ func (v *Versions) Error() string {
 	fmt.Fprintf(&text, "the input contains several environments: %s and %s %s.\n", v.Dirs[0], v.Dirs[1], conflict)
 	for _, installer := range v.installers[:min(len(v.installers), maxSuggestions)] {
 		fmt.Fprintf(&text, "note: %s\n", installer)
+	}
+	if v.InSettings {
+		return strings.TrimSpace(text.String()) + ` In .mesh-audit.yaml, give each of them its own environment, or add one to "exclude"`
 	}
 	text.WriteString("Choose one:\n")
 	command := cmp.Or(v.Command, "kubectl mesh-audit scope")

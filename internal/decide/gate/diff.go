@@ -49,6 +49,9 @@ func Decide(d *result.Diff, conditions []Condition) (decision Decision) {
 		}
 		obstacles := reasons.MarkObstacles(c.text)
 		for _, missing := range c.missingInputs(open) {
+			if reason.IsSettled(d, missing.Code) {
+				continue
+			}
 			reasons = reasons.WithMissingInput(missing)
 			obstacles = append(obstacles, missing)
 		}
@@ -128,6 +131,8 @@ func (c *Condition) missingInputs(d *result.Diff) (missing []result.DiffReason) 
 	case c.subject == requests && removesEveryProxy && isFullyRead:
 		add(result.ReasonGap, effect.Problem("the change removes every proxy, so there are no requests to compare").
 			Next("If the manifests moved, add both the old and the new path "+effect.ToInput))
+		missing[len(missing)-1].Code = reason.ProxiesRemovedCode
+		missing[len(missing)-1].Acceptable = true
 	}
 	return missing
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 	"github.com/mesh-audit/mesh-audit/internal/resource/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/resource/typo"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // unselectedError reports that a mesh has none of the selected proxies.
@@ -28,6 +29,21 @@ func (e unselectedError) Unwrap() error { return e.error }
 
 // check takes one environment to its state.
 func (r runner) check(ctx context.Context, name string, part settings.Part, skipUnchanged bool) *Check {
+	c := r.checkOnce(ctx, name, part, skipUnchanged)
+	if c.state != invalid && c.state != unread {
+		return c
+	}
+	r.plan = r.plan.WithHeadSettings(name, c.err)
+	if r.plan == nil {
+		return c
+	}
+	if repaired := r.checkOnce(ctx, name, part, false); repaired.err == nil {
+		return repaired
+	}
+	return c
+}
+
+func (r runner) checkOnce(ctx context.Context, name string, part settings.Part, skipUnchanged bool) *Check {
 	c := &Check{name: cmp.Or(part.Name, name), Accepted: &accept.File{}}
 	c.Sources.Environment = c.name
 	e, err := r.plan.Environment(ctx, name, part)
@@ -69,6 +85,10 @@ func (r runner) readAndAnalyze(ctx context.Context, e *settings.Environment, c *
 	if err != nil {
 		return nil, err
 	}
+	c.AcceptedDir = e.AcceptedDir
+	c.conditions = o.Conditions
+	c.acceptances = o.Accepted
+	c.paths = o.Paths
 	c.isOverlay = sides.On != ""
 	c.injects = len(sides.Inject) > 0
 	if r.Connect != nil {
@@ -116,10 +136,7 @@ func (r runner) readAndAnalyze(ctx context.Context, e *settings.Environment, c *
 	places, files := sides.Places, *head
 	files.Snapshot = nil // the next environment needs the memory
 	c.Annotated = func(s result.Source, gone bool) result.Source { return places.Annotated(s, gone, &files) }
-	c.AcceptedDir = e.AcceptedDir
-	c.conditions = o.Conditions
 	c.acceptances = o.Accepted
-	c.paths = o.Paths
 	c.HasAccepted = len(o.Accepted) > 0
 
 	d, err := r.around(head, o, func(o Options) (d *result.Diff, err error) {
@@ -136,6 +153,15 @@ func (r runner) readAndAnalyze(ctx context.Context, e *settings.Environment, c *
 		return nil, unselectedError{settings.Invalidf("%w. To compare the proxies of all namespaces, add -A", err)}
 	} else if err != nil {
 		return nil, err
+	}
+	c.runsWithoutIstio = !effect.HasProxies(d) && !c.parts.HasMeshResources && (e.BaseDisablesInjection || optsOutOfInjection(base))
+	switch {
+	case c.runsWithoutIstio:
+		c.settleMissingProxies(d, "the environment runs without Istio, so there are no requests to check")
+	case r.isUnchanged:
+		c.settleMissingProxies(d, "the environment has no proxies, and the change does not touch it")
+	default:
+		c.settleMissingProxies(d, "")
 	}
 	if sides.Traffic == nil || sides.Traffic.Expired() {
 		d.RefreshCommand = e.Sources.RefreshCommand()

@@ -47,11 +47,13 @@ type runner struct {
 	plan *settings.Plan
 	// promotionSources caches readPromotionSource.
 	promotionSources map[string]promotion.Environment
+	// isUnchanged is true while an environment is analyzed although the change does not touch it.
+	isUnchanged bool
 }
 
 // RunAll calls Run or Accept for each environment, and combines the results.
 func RunAll(ctx context.Context, p *settings.Plan, o PlanOptions) (*Outcome, error) {
-	r := runner{o, p, map[string]promotion.Environment{}}
+	r := runner{PlanOptions: o, plan: p, promotionSources: map[string]promotion.Environment{}}
 	var checks []*Check
 	for i, name := range slices.Backward(p.Names) {
 		var c *Check
@@ -66,7 +68,7 @@ func RunAll(ctx context.Context, p *settings.Plan, o PlanOptions) (*Outcome, err
 		checks = slices.Concat([]*Check{c}, checks, r.checkUnlisted(ctx, c))
 	}
 	for _, name := range p.Dropped {
-		checks = append(checks, &Check{Sources: settings.Sources{Environment: name}, name: name, state: dropped, err: errDropped})
+		checks = append(checks, r.checkDropped(ctx, name))
 	}
 	r.analyzeForUnused(ctx, checks)
 	r.reportUnused(checks)
@@ -103,6 +105,7 @@ func (r runner) checkDefault(ctx context.Context, name string, others []*Check) 
 }
 
 var (
+	errRemoved     = errors.New("removed by the change")
 	errUnlisted    = errors.New("not in the settings")
 	errOutsideMesh = errors.New("not in the settings, and no proxies were found")
 )

@@ -65,6 +65,8 @@ type Check struct {
 	hasUnused bool // both sides were read, so unused is known even without a report
 	isOverlay bool
 	injects   bool // the settings name the namespaces with sidecars
+	// runsWithoutIstio reports that neither side has proxies or Istio resources, and that the base disables injection.
+	runsWithoutIstio bool
 }
 
 // Outcome is the result for all environments.
@@ -72,9 +74,6 @@ type Outcome struct {
 	Checks     []*Check // each has a report
 	NotChecked []string
 }
-
-var errDropped = errors.New("the change removes this environment from the settings, but its manifests still exist. " +
-	"If they are no longer deployed, delete them in the same change")
 
 // combine maps the states of the environments to the outcome. It returns an error instead if no environment
 // has a report of its own, or if one is invalid. No error hides the failure of another environment.
@@ -92,9 +91,9 @@ func combine(checks []*Check, notChecked []string) (*Outcome, error) {
 	outcome, omitted := &Outcome{}, settings.Checked{Skipped: slices.Clone(notChecked)}
 	for _, c := range checks {
 		switch c.state {
-		case checked, unchanged:
+		case checked, unchanged, dropped:
 			outcome.Checks = append(outcome.Checks, c)
-		case unread, invalid, dropped:
+		case unread, invalid:
 			c.Report = unreadReport(c.name, c.err)
 			outcome.Checks = append(outcome.Checks, c)
 		case alreadyBroken, outsideMesh, withoutMesh:
@@ -124,6 +123,12 @@ func (o *Outcome) Sources() (sources []settings.Sources) {
 		sources = append(sources, c.Sources)
 	}
 	return sources
+}
+
+// CanAccept is false while the results of an environment are unknown, because of an error or a failed download.
+func (o *Outcome) CanAccept() bool {
+	_, err := o.Unaccepted()
+	return err == nil && !slices.ContainsFunc(o.Checks, func(c *Check) bool { return c.err != nil })
 }
 
 // Unaccepted returns the worst result that remains after accepting a change.

@@ -32,12 +32,12 @@ func TestEveryPairOfStates(t *testing.T) {
 		{checked, result.GateIncomplete, false, "FNNNNNNNNNE"},
 		{checked, result.GatePassed, false, "FNPPPPPPNNE"},
 		{unchanged, result.GatePassed, false, "FNPPPPPPNNE"},
-		{alreadyBroken, "", true, "FNPPEEEEEEE"},
-		{unselected, "", true, "FNPPEEEEEEE"},
-		{outsideMesh, "", true, "FNPPEEEEEEE"},
-		{withoutMesh, "", true, "FNPPEEEEEEE"},
-		{unread, "", false, "FNNNEEEEEEE"},
-		{dropped, "", false, "FNNNEEEEEEE"},
+		{alreadyBroken, "", true, "FNPPEEEEENE"},
+		{unselected, "", true, "FNPPEEEEENE"},
+		{outsideMesh, "", true, "FNPPEEEEENE"},
+		{withoutMesh, "", true, "FNPPEEEEENE"},
+		{unread, "", false, "FNNNEEEEENE"},
+		{dropped, result.GateIncomplete, false, "FNNNNNNNNNE"},
 		{invalid, "", false, "FEEEEEEEEEE"},
 	}
 	newCheck := func(name string, row int) *Check {

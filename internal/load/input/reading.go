@@ -191,7 +191,11 @@ func (c *comparison) checkNames() error {
 	base, head := c.baseRead, c.headRead
 	for _, name := range base.missing {
 		if slices.Contains(head.missing, name) {
-			return withHint(fmt.Sprintf("the path %q has no manifests in %s or %s", name, base.label, head.label), c.hint(name))
+			subject := fmt.Sprintf("the path %q", name)
+			if c.Rendering.PathsFromSettings && base.tree != nil {
+				subject += " in .mesh-audit.yaml"
+			}
+			return withHint(fmt.Sprintf("%s has no manifests in %s or %s", subject, base.label, head.label), c.hint(name))
 		}
 	}
 	for _, r := range []*reading{base, head} {

@@ -15,6 +15,7 @@ func (o *Options) asMisuse(err error) error {
 	var destination *render.UnknownDestination
 	if errors.As(err, &environments) {
 		environments.Command = o.Command
+		environments.InSettings = o.Rendering.PathsFromSettings && o.Tree != nil
 		if len(o.Environments) > 0 {
 			environments.Choices = nil
 		}

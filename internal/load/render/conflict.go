@@ -23,6 +23,8 @@ type Conflict struct {
 	Choices []Choice // the largest part of a mesh first
 
 	Installers []Installer
+
+	rivals []rival // only for the head of two Git revisions
 }
 
 // Choice is a selection of the input that is one environment.
@@ -266,6 +268,7 @@ func (r *run) findConflict(roots []*entry, steps []*step) *Conflict {
 	case nil:
 		return nil
 	case inv.ofEntries:
+		conflict.rivals = inv.rivalsOfBase()
 		conflict.Choices = inv.choices()
 	default:
 		for _, name := range destinations(steps) {

@@ -12,9 +12,10 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
-// excluded applies --exclude and the trial.
+// excluded applies --exclude and the trial, and omits the new rivals.
 func (r *run) excluded(top, at source.Path) bool {
-	return matchesAny(r.Exclude, top, at) || r.Trial.OmitsFiles() && slices.Contains(r.Trial.Files, at.String())
+	isNewRival := slices.ContainsFunc(r.rivals, func(one rival) bool { return one.isNew && one.path == at.String() })
+	return isNewRival || matchesAny(r.Exclude, top, at) || r.Trial.OmitsFiles() && slices.Contains(r.Trial.Files, at.String())
 }
 
 // matchesAny applies patterns of --exclude. A pattern without a slash matches the last element. A pattern with a slash matches

@@ -10,6 +10,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
+const unconfirmedOverlayCode result.GapCode = "unconfirmed-overlay"
+
 // baseDirectory matches the conventional names of kustomizations that only overlays deploy.
 var baseDirectory = regexp.MustCompile(`(^|[/_.-])(bases?|common|shared|components?)($|[/_.-])`)
 
@@ -45,11 +47,58 @@ func NewOverlays(base, head *Summary) (names []string, gaps []result.Gap) {
 		return nil, nil
 	}
 	for _, name := range head.newOverlays {
-		gaps = append(gaps, effect.Unknown("unconfirmed-overlay", fileRef(name),
+		gaps = append(gaps, effect.Unknown(unconfirmedOverlayCode, fileRef(name),
 			effect.Problem("requests fail with this new overlay, but nothing in the input shows that it is deployed.").
 				Next("If it is deployed, add its own path "+effect.ToInput+". Otherwise, skip it with --exclude.")))
 	}
 	return head.newOverlays, gaps
+}
+
+// rival is a path that conflicts with another one only after a change. The head omits it if it is new.
+type rival struct {
+	path  string
+	isNew bool
+	gap   result.Gap
+}
+
+// rivalsOfBase returns the paths without which there is no conflict. It keeps those that the base reads, if it can.
+func (inv *inventory) rivalsOfBase() (rivals []rival) {
+	if inv.Base == nil {
+		return nil
+	}
+	isOld := func(p *part) bool { return inv.Base.entries[p.key] }
+	isNew := func(p *part) bool { return !isOld(p) }
+	var kept []*part
+	for _, p := range append(slices.DeleteFunc(slices.Clone(inv.parts), isNew), slices.DeleteFunc(slices.Clone(inv.parts), isOld)...) {
+		i := slices.IndexFunc(p.rivals, func(other *part) bool { return slices.Contains(kept, other) })
+		if i < 0 {
+			kept = append(kept, p)
+			continue
+		}
+		object := inv.disputed[[2]*part{p, p.rivals[i]}]
+		gap := effect.Unknown(unconfirmedOverlayCode, fileRef(p.name),
+			effect.Problem("%s and %s now define %s differently, so they cannot be one environment.", p.rivals[i].name, p.name,
+				effect.Wording(source.ID{Kind: object.Kind, Namespace: object.Namespace, Name: object.Name}.String())).
+				Explain("After the merge, every check of this input would stop with an error.").
+				Next("In .mesh-audit.yaml, give each of them its own environment, or add %s to \"exclude\". "+
+					"If the check uses --settings-from base, then also accept its result.", p.name))
+		gap.Blocks = result.BlocksAll
+		var contents []any
+		for _, file := range filesBelow(p.path) {
+			contents = append(contents, significantFile(file))
+		}
+		canOmit := isNew(p) && p.path != p.top && !inv.excluded(p.top, p.path)
+		rivals = append(rivals, rival{p.name, canOmit, effect.Bind(gap, contents...)})
+	}
+	return rivals
+}
+
+func (r *run) reportRivals() {
+	var gaps effect.Gaps
+	for _, one := range r.rivals {
+		gaps.Add(one.gap)
+	}
+	r.out.Gaps = append(r.out.Gaps, gaps.List...)
 }
 
 func modifiesSibling(overlay *entry) bool {

@@ -42,6 +42,8 @@ func (f *File) parts() []Part {
 type Parts struct {
 	// ShowsMesh reports that the selected part has injection labels, or Istio or Gateway API resources.
 	ShowsMesh bool
+	// HasMeshResources is like ShowsMesh, without the injection labels.
+	HasMeshResources bool
 
 	head         []Part
 	destinations []Part // of both sides, because deleting an Application can delete its resources
@@ -50,10 +52,11 @@ type Parts struct {
 // Record adds one side of a comparison. The head must be the last.
 func (p *Parts) Record(selected *render.Settings, read *load.Result) {
 	found := cmp.Or(read.Rendering, &render.Summary{})
-	p.ShowsMesh = p.ShowsMesh || complete.SayingOf(read) == complete.Told || complete.UsesAmbient(read)
+	p.HasMeshResources = p.HasMeshResources || complete.UsesAmbient(read)
 	for id := range found.Definitions {
-		p.ShowsMesh = p.ShowsMesh || strings.HasSuffix(id.Group, ".istio.io") || strings.HasPrefix(id.Group, "gateway.")
+		p.HasMeshResources = p.HasMeshResources || strings.HasSuffix(id.Group, ".istio.io") || strings.HasPrefix(id.Group, "gateway.")
 	}
+	p.ShowsMesh = p.ShowsMesh || p.HasMeshResources || complete.SayingOf(read) == complete.Told
 	if p.head = nil; selected.Destination != "" {
 		p.head = partsNamed(destinationKey, found.Destinations)
 		p.destinations = append(p.destinations, p.head...)
@@ -127,6 +130,8 @@ func (c *comparison) environments() (checked Checked) {
 	}
 	for _, name := range c.Head.Environments() {
 		switch environment, old := c.Head.environments[name], c.Base.environments[name]; {
+		case environment.isStale && (old == nil || old.isStale):
+			checked.Skip(name, environment.stale[0].String())
 		case name == c.Check.DefaultEnvironment():
 			checked.Names = slices.Insert(checked.Names, 0, name)
 		case !environment.hasInput(c.hasGenerator) && (old == nil || !old.hasInput(c.hasGenerator)):

@@ -48,6 +48,10 @@ type File struct {
 	environments     map[string]*File
 	isEnvironment    bool
 	inheritsReleases bool // from the top level
+
+	lines   map[string]int // of an environment's manifest paths, as written
+	stale   []stalePath    // see dropStalePaths
+	isStale bool           // the environment has only stale paths
 }
 
 // Values returns the values of a key, with paths made relative to the current directory.
@@ -154,7 +158,11 @@ func (f *File) set(key, value *yaml.Node) error {
 		if key.Value == NamespaceKey && (len(list) > 1 || !isNamespace(v.Value)) {
 			return fmt.Errorf("line %d: namespace must be one valid namespace name", v.Line)
 		}
-		f.values[key.Value] = append(f.values[key.Value], withSlashes(key.Value, v.Value))
+		text := withSlashes(key.Value, v.Value)
+		f.values[key.Value] = append(f.values[key.Value], text)
+		if slices.Contains(PathKeys, key.Value) {
+			f.lines[text] = v.Line
+		}
 	}
 	return nil
 }

@@ -19,16 +19,28 @@ const (
 	InvalidDocumentCode  result.GapCode = "invalid-document"
 	TemplateDocumentCode result.GapCode = "template-document"
 	NotTracedCode        result.GapCode = "requests-not-traced"
+	NoProxiesCode        result.GapCode = "no-proxies"
+	ProxiesRemovedCode   result.GapCode = "proxies-removed"
 )
+
+// LacksProxies reports whether a code is that of a comparison without proxies on both sides.
+func LacksProxies(code result.GapCode) bool {
+	return code == NoProxiesCode || code == ProxiesRemovedCode
+}
+
+// IsSettled reports whether a gap of the report records that a lack of proxies is expected or accepted.
+func IsSettled(d *result.Diff, code result.GapCode) bool {
+	return LacksProxies(code) && slices.ContainsFunc(d.Gaps, func(g result.Gap) bool { return g.Code == code })
+}
 
 // Of lists the failures and unknowns that are not accepted, in the order of the report. It knows no condition, so none of them decides.
 func Of(d *result.Diff) []result.DiffReason {
-	d = d.Unaccepted()
-	reasons := slices.Concat(failures(d.Proven()), documents(d.Diagnostics), gaps(d.Gaps))
+	open := d.Unaccepted()
+	reasons := slices.Concat(failures(open.Proven()), documents(open.Diagnostics), gaps(open.Gaps))
 	if d.Unchanged {
 		return reasons
 	}
-	return append(reasons, unknownResults(d)...)
+	return slices.DeleteFunc(append(reasons, unknownResults(open)...), func(r result.DiffReason) bool { return IsSettled(d, r.Code) })
 }
 
 // failures returns at most one reason, because the report already lists the requests.
@@ -103,6 +115,7 @@ func unknownResults(d *result.Diff) (reasons []result.DiffReason) {
 	if !effect.HasProxies(d) && !mayHideProxies {
 		reasons = append(reasons, result.DiffReason{
 			Kind: result.ReasonNoProxies, Text: "the mesh has no proxies before or after the change", Blocks: result.BlocksAll,
+			Code: NoProxiesCode, Acceptable: true,
 		})
 	}
 	if d.Summary.Unknown > 0 {

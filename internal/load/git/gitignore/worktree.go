@@ -117,3 +117,8 @@ func (r *rules) match(name string) bool {
 	}
 	return gitignore.NewMatcher(patterns).Match(elements, strings.HasSuffix(name, "/"))
 }
+
+// Matches reports whether the .gitignore files of a tree match a path, which does not have to exist.
+func Matches(tree fs.FS, name string) bool {
+	return (&rules{tree: tree, byDir: map[string][]gitignore.Pattern{}}).match(name)
+}
