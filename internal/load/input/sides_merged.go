@@ -4,6 +4,9 @@ import (
 	"context"
 	"slices"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/install"
 	"github.com/mesh-audit/mesh-audit/internal/load/overlay"
@@ -16,7 +19,7 @@ func (r *reading) canMerge() bool { return r != nil && r.manifests() && !placeho
 // merged makes both sides from the manifests of rest: the base with those of before, and the head with those of after.
 // Without an earlier revision, before is nil.
 func (c *comparison) merged(ctx context.Context, rest, before, after *reading, labels [2]string) (base, head *Mesh, err error) {
-	mesh := rest.files.Snapshot()
+	mesh := c.relevantTo(after.files, *rest.files).Snapshot()
 	mesh.Overrides = c.forBase
 	var revisions *overlay.Revisions
 	if before == nil {
@@ -41,6 +44,23 @@ func (c *comparison) merged(ctx context.Context, rest, before, after *reading, l
 		return nil, nil, err
 	}
 	return base, head, c.deleteSynthesized(base, head, after.files)
+}
+
+// relevantTo omits the manifests that applying files cannot affect, because indexing them all costs about 4% of a small diff.
+// Deletions, earlier revisions and exported resources can affect other kinds.
+func (c *comparison) relevantTo(files *load.Result, rest load.Result) *load.Result {
+	if c.overlaid == nil || len(c.Delete) > 0 || c.Prune != nil {
+		return &rest
+	}
+	kinds := sets.New[string]()
+	for _, o := range files.Objects {
+		kinds.Insert(o.Obj.GetObjectKind().GroupVersionKind().Kind)
+	}
+	rest.Objects = slices.DeleteFunc(slices.Clone(rest.Objects), func(o load.Object) bool {
+		m, ok := o.Obj.(metav1.Object)
+		return ok && m.GetCreationTimestamp().Time.IsZero() && !kinds.Has(o.Obj.GetObjectKind().GroupVersionKind().Kind)
+	})
+	return &rest
 }
 
 // separately completes two versions as single meshes, for the commands that do not compare them. The head decides on injection.

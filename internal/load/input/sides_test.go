@@ -262,7 +262,8 @@ func TestManifestsOnADumpWithoutPods(t *testing.T) {
 	manifests := strings.Replace(workload("shop/cart"), "replicas: 1, ", "", 1) + service("cart")
 	dump := strings.NewReplacer("metadata: {namespace", "metadata: {creationTimestamp: '2024-01-01T00:00:00Z', namespace",
 		"labels: {team: a}", "creationTimestamp: '2024-01-01T00:00:00Z', labels: {team: a, app.kubernetes.io/managed-by: Helm}",
-		"selector: {app", "clusterIP: 10.1.2.3, selector: {app", "selector: {matchLabels", "replicas: 3, selector: {matchLabels").Replace(manifests)
+		"selector: {app", "clusterIP: 10.1.2.3, selector: {app",
+		"selector: {matchLabels", "replicas: 3, selector: {matchLabels").Replace(manifests)
 	files{"dump.yaml": meshtest.Namespaces("shop") + dump, "own.yaml": manifests + service("pay")}.write(t)
 	s := sidesOf(t, "--on=dump.yaml -f=own.yaml")
 	s.Idle = input.IdleNone
