@@ -36,6 +36,9 @@ var (
 	pseudoVersion  = regexp.MustCompile(`\d{14}-([0-9a-f]{12})`)
 )
 
+// fullCommitLength is the number of hexadecimal digits in a SHA-1 object name.
+const fullCommitLength = 40
+
 // pin identifies the build of mesh-audit that a job runs.
 type pin struct {
 	Version   string // a release, a commit or "main"
@@ -47,7 +50,10 @@ func pinOf(version, commit string) pin {
 	if releaseVersion.MatchString(version) {
 		return pin{Version: version, ActionRef: version}
 	}
-	actionRef := cmp.Or(commit, "main")
+	actionRef := "main"
+	if len(commit) >= fullCommitLength {
+		actionRef = commit
+	}
 	if match := pseudoVersion.FindStringSubmatch(version); match != nil {
 		commit = cmp.Or(commit, match[1]) // all that "go install" records
 	}
@@ -55,7 +61,8 @@ func pinOf(version, commit string) pin {
 		return pin{"main", actionRef, "This development build does not record its commit, so the job compiles mesh-audit's main branch."}
 	}
 	return pin{commit, actionRef,
-		"This is a development build, so the job compiles mesh-audit from commit " + commit[:12] + ", which must be published."}
+		"This is a development build, so the job compiles mesh-audit from commit " + commit[:min(len(commit), 12)] +
+			", which must be published."}
 }
 
 func ownCommit() string {

@@ -28,6 +28,7 @@ func TestPin(t *testing.T) {
 		{"v0.0.0-20261201120000-0123456789ab", commit, commit, commit},
 		{"v1.2.3-rc.1.0.20261201120000-0123456789ab", "", "0123456789ab", "main"},
 		{"(devel)", commit, commit, commit},
+		{"(devel)", commit[:7], commit[:7], "main"},
 		{"(devel)", "", "main", "main"},
 	} {
 		got := pinOf(c.version, c.commit)
