@@ -1,6 +1,7 @@
 package change
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -23,13 +24,14 @@ func (c *classifier) movesBetweenGateways(v *verdict) dataplane.Doubt {
 		return dataplane.Doubt{}
 	}
 	before, after := gatewaysOf(c.Networks[reach.Base].Mesh, host), gatewaysOf(c.Networks[reach.Head].Mesh, host)
-	for left, isLeftAssumed := range before {
-		for joined, isJoinedAssumed := range after {
+	for _, left := range slices.Sorted(maps.Keys(before)) {
+		for _, joined := range slices.Sorted(maps.Keys(after)) {
 			_, isKept := after[left]
 			_, isOld := before[joined]
+			isEitherAssumed := before[left] || after[joined] && !isOld
 			switch {
 			case isKept:
-			case isLeftAssumed || isJoinedAssumed && !isOld:
+			case isEitherAssumed:
 				return dataplane.Doubt{Text: "but the host moves to another Gateway, and one of the two is not in the input", NextStep: supplyGateway}
 			case !isOld && c.mayShareAssumedPods(pod, joined):
 				return dataplane.Doubt{Text: "but the host moves to another Gateway, which might select the same pods", NextStep: supplyGateway}
