@@ -336,8 +336,18 @@ func refText(r result.Ref) string { return r.Kind + " " + r.Namespace + "/" + r.
 
 // percent rounds down, so that a saving is never overstated.
 func percent(part, total int64) string {
-	if total == 0 || 100*part < total {
+	if isBelowOnePercent(part, total) {
 		return "less than 1%"
 	}
 	return fmt.Sprintf("%d%%", 100*part/total)
 }
+
+// roughPercent is like percent, for an estimate.
+func roughPercent(part, total int64) string {
+	if isBelowOnePercent(part, total) {
+		return percent(part, total)
+	}
+	return "about " + percent(part, total)
+}
+
+func isBelowOnePercent(part, total int64) bool { return total == 0 || 100*part < total }

@@ -116,7 +116,7 @@ func backtestLines(r *suggest.Report) (lines []string) {
 	for _, l := range r.Levels {
 		saving := percent(max(l.SavedBytes, 0), r.Bytes)
 		level := levelName(r, l)
-		text := level + " saves about " + saving + "."
+		text := level + " saves " + roughPercent(max(l.SavedBytes, 0), r.Bytes) + "."
 		if l.Proposed {
 			text = level + " (proposed) saves " + saving + "."
 		}
