@@ -61,7 +61,9 @@ func TestRepairIsNeverTooWide(t *testing.T) {
 		"default account": {everything + stockPolicy(ruleFor("web", "methods: [GET]")), unnamed,
 			[]string{`No rule of AuthorizationPolicy data/stock allows`, `uses the default service account`, `!To keep`}},
 		"misspelled host": {entry, workerCalling("https://api.curency.example.com"), []string{`might be a misspelling`, `!To keep`}},
-		"TCP host":        {"", workerCalling("postgres://db.example.com:5432"), []string{`!To keep`}},
+		"short name of a Service": {meshtest.Object("Sidecar", "shop/default", "egress: [{hosts: [./*]}]"), worker,
+			[]string{`make this edit to Sidecar shop/default`, `!kind: ServiceEntry`}},
+		"TCP host": {"", workerCalling("postgres://db.example.com:5432"), []string{`!To keep`}},
 	} {
 		t.Run(name, func(t *testing.T) { expectText(t, failedReport(t, c.before, c.before+c.added), c.want...) })
 	}

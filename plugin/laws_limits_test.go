@@ -140,7 +140,7 @@ func TestNewEgressRouteThroughUnknownGateway(t *testing.T) {
 		{name: "not exported", head: replacedOnce(t, unknown, "gateways: [mesh, ", "exportTo: [.], gateways: [mesh, "), want: breaks},
 		{
 			name: "entry not exported", head: replacedOnce(t, unknown, "resolution: DNS", "resolution: DNS, exportTo: [.]"),
-			want: breaks, pattern: "Next: To keep the change, make this edit to ServiceEntry shop/bank.*not exported to namespace edge",
+			want: breaks, pattern: "detail: ServiceEntry shop/bank.*not exported to namespace edge",
 		},
 		{name: "entry exported", head: replacedOnce(t, unknown, "resolution: DNS", "resolution: DNS, exportTo: [., edge]"), pattern: quiet},
 		{name: "unrelated Gateway", head: through("infra/outbound") + publicRoute("shop/site", "*", "web"), want: breaks},

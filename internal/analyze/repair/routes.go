@@ -61,6 +61,9 @@ func (at *site) registerHost() []step {
 	if !isBlocked || !at.need.isKnown || notAddress == nil || protocol == "" || at.client.Placeholder() || at.client.Cluster != "" {
 		return nil
 	}
+	if isService := !strings.EqualFold(host, at.need.Host) || strings.Contains(host+".", ".svc."); isService {
+		return nil
+	}
 	// Another team's private entry for the host is no reason to share its other hosts and ports.
 	isPrivateCopy := func(svc *mesh.Service) bool {
 		isPlain := svc.Entry != nil && len(svc.Entry.Spec.GetEndpoints())+len(svc.Selector) == 0
