@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -19,6 +20,7 @@ var (
 	docTranscript = regexp.MustCompile("(?s)```\n\\$ kubectl mesh-audit ([^\n]*)\n(.*?)```")
 	docExample    = regexp.MustCompile(`(?m)^ *kubectl mesh-audit (.*--demo.*)$`)
 	docComment    = regexp.MustCompile(`<!-- kubectl mesh-audit (.*) -->\n((?:>.*\n)+)`)
+	docExitCode   = regexp.MustCompile(` # exit (\d)$`)
 	docArgument   = regexp.MustCompile(`'([^']*)'|"([^"]*)"|(\S+)`)
 )
 
@@ -59,6 +61,23 @@ func docArguments(line string) (args []string) {
 	return args
 }
 
+// docStatus returns the exit code that a transcript demonstrates. A check fails, unless the command ends with a comment such as "# exit 0".
+func docStatus(t *testing.T, command string) int {
+	t.Helper()
+	if m := docExitCode.FindStringSubmatch(command); m != nil {
+		status, err := strconv.Atoi(m[1])
+		if err != nil {
+			t.Fatal(err)
+		}
+		return status
+	}
+	args := docArguments(command)
+	if slices.Contains([]string{"diff", "verify", "explain", "lint"}, args[0]) && !slices.Contains(args, "--host") {
+		return plugin.ExitYes
+	}
+	return plugin.ExitOK
+}
+
 // TestDocTranscripts checks that each "$ kubectl mesh-audit" block shows the command's real output.
 func TestDocTranscripts(t *testing.T) {
 	t.Setenv("COLUMNS", "")
@@ -69,10 +88,7 @@ func TestDocTranscripts(t *testing.T) {
 			m := docTranscript.FindStringSubmatch(block)
 			command, shown := m[1], m[2]
 			args := docArguments(command)
-			want := plugin.ExitOK
-			if slices.Contains([]string{"diff", "verify", "explain", "lint"}, args[0]) && !slices.Contains(args, "--host") {
-				want = plugin.ExitYes // these transcripts demonstrate a failure
-			}
+			want := docStatus(t, command)
 			status, out, errs := runWithHeader(t, args...)
 			if status != want {
 				t.Errorf("%s: %s: exit code %d, want %d\n%s", file, command, status, want, errs)

@@ -1,0 +1,2 @@
+# Access logs are off.
+accessLogFile: ""

@@ -1,0 +1,5 @@
+default-environment: prod
+environments:
+  prod:
+    filename: [shop]
+    traffic: [traffic.csv]
