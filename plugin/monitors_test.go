@@ -57,6 +57,33 @@ func TestCatchAllMonitor(t *testing.T) {
 	}
 }
 
+// Only the cluster has the annotation that the monitor keeps.
+func TestScrapeAnnotationOfCluster(t *testing.T) {
+	m := newOutageMesh(t)
+	const scraped = "example.com/scrape: 'true'"
+	pay := meshtest.Workload{Name: "shop/pay"}.String()
+	service := meshtest.Object("Service", "shop/pay", "selector: {app: pay}", "ports: [{name: http-metrics, port: 9090}]")
+	annotatedPay := meshtest.Workload{Name: "shop/pay", Labels: "release: old", Annotations: scraped}.String()
+	for _, c := range []struct {
+		name, label, cluster string
+		want                 int
+	}{
+		{"Service", "service", pay + meshtest.Annotated(service, scraped), noVerdict},
+		{"restarted pods", "pod", annotatedPay + service, noVerdict},
+		{"no annotation", "service", pay + service, passes},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			m := outageMesh{t, m.shared}
+			monitor := m.object(monitoringAPI, "ServiceMonitor", "shop/all", "selector: {}", "endpoints: [{port: http-metrics, relabelings: "+
+				"[{action: keep, sourceLabels: [__meta_kubernetes_"+c.label+"_annotation_example_com_scrape], regex: 'true'}]}]")
+			stored := filepath.Join(t.TempDir(), "mesh.snap")
+			m.expect(passes, "", "snapshot", "-f", m.file(c.cluster+monitor), "-o", stored)
+			base := pay + service + monitor
+			m.expect(c.want, "", "diff", "--on", stored, "--base", m.file(base), "-f", m.file(base+strictShop), "--fail-on", "lost")
+		})
+	}
+}
+
 func TestScrapeClass(t *testing.T) {
 	m := newOutageMesh(t)
 	monitor := func(class, scheme string) string {
@@ -79,6 +106,14 @@ func TestScrapeClass(t *testing.T) {
 	becomesStrict(oneWay, monitor("mesh", "https"), breaks, "cart.shop.pod")
 	becomesStrict(mutual+oneWay, monitor("mesh", "https"), breaks, "cart.shop.pod")
 	becomesStrict("", monitor("mesh", "https"), noVerdict, "scrape class")
+	secure := mutual + monitor("mesh", "https")
+	for _, policy := range []string{
+		meshtest.Object("NetworkPolicy", "shop/cart", "podSelector: {matchLabels: {app: cart}}",
+			"ingress: [{from: [{podSelector: {}}]}, {ports: [{port: 80}, {port: 8080}]}]"),
+		meshtest.Object("AuthorizationPolicy", "shop/cart", "action: DENY", "rules: [{to: [{operation: {ports: ['9090']}}]}]"),
+	} {
+		m.diff(secure, secure+policy, breaks, "cart.shop.pod")
+	}
 	m.omits("MA1081", "lint", "-f", m.file(mutual+monitor("mesh", "https")+strictShop))
 	m.expect(passes, "MA1081", "lint", "-f", m.file(oneWay+monitor("mesh", "https")+strictShop))
 }

@@ -33,6 +33,9 @@ var systemClientBlocked = &Rule{
 				continue
 			}
 			e := follow.Worst(ends)
+			if r.PassesWithCertificate(&e.Path) {
+				continue
+			}
 			last := e.Path.Last()
 			isIstiod := r.Target == "" && r.Object.Kind == "Deployment" && last.Block != nil
 			if !e.Path.Outcome.Failed() || !last.Flow.At.InMesh() && !isIstiod || last.Startup != nil || last.Hop == dataplane.DNS {

@@ -320,6 +320,7 @@ func (l *laying) rows(input *load.Result) *snapshot.Snapshot {
 			m.ManagedBy = cmp.Or(m.ManagedBy, before.ManagedBy)
 		}
 	}
+	l.inheritDiscoveredAnnotations(rows)
 	l.restoreKeptPods(rows)
 	return rows
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
 	"github.com/mesh-audit/mesh-audit/internal/trace/netpol"
 )
 
@@ -46,6 +47,14 @@ type SystemRequest struct {
 	Unannotated bool
 	// UnknownClass is true if the monitor names a scrape class that the input lacks. It might have the mesh's certificate.
 	UnknownClass bool
+	// ClassHasCertificate is true if the monitor's scrape class adds a client certificate, which the Request omits.
+	ClassHasCertificate bool
+}
+
+// PassesWithCertificate reports whether a traced path fails only for lack of the certificate that the real scrape presents.
+// The rest of that path depends on the certificate's identity, which is unknown.
+func (r *SystemRequest) PassesWithCertificate(p *Path) bool {
+	return r.ClassHasCertificate && p.Last().Outcome.Details == calls.NoClientCertificate
 }
 
 // podDomain ends the host NAME.NAMESPACE.pod, which stands for the pod addresses of a workload.
@@ -195,9 +204,6 @@ func (n *Network) monitorRequests(from Source, c *snapshot.Caller, t *snapshot.C
 	}
 	hasCertificate, isClassKnown := n.classCertificate(c.ScrapeClass)
 	usesTLS := Scheme(t.Scheme).IsTLS()
-	if usesTLS && hasCertificate { // as for a certificate in the monitor itself
-		return nil
-	}
 	filter := newTargetFilter(t)
 	add := func(pod *Pod, svc *Service, port int) {
 		probe := t.Probe
@@ -210,6 +216,7 @@ func (n *Network) monitorRequests(from Source, c *snapshot.Caller, t *snapshot.C
 			r.Filtered = fate != targetKept
 			r.Unannotated = fate == targetUnannotated
 			r.UnknownClass = usesTLS && !isClassKnown
+			r.ClassHasCertificate = usesTLS && hasCertificate
 			list = append(list, r)
 		}
 	}

@@ -49,6 +49,9 @@ func (c *Comparison) compareSystemClients(ctx context.Context, visit func(*Diffe
 			}
 			summaries[side] = Summarize(paths)
 		}
+		if head.PassesWithCertificate(summaries[Head].Worst) {
+			continue
+		}
 		mayLoseKeys := head.Source.System == dataplane.Istiod && summaries[Base].Shares[dataplane.Delivered] > 0 &&
 			summaries[Head].Worst.Outcome.Reason == dataplane.NetworkPolicyUnknown
 		if CompareShares(summaries[Base].Failed(), summaries[Head].Failed()) == 0 && !mayLoseKeys {
