@@ -93,6 +93,14 @@ func TestRepairBehindAPolicy(t *testing.T) {
 	})
 }
 
+// The route stays, so its pods are more likely outside the input than missing.
+func TestRestrictedRouteWithoutPods(t *testing.T) {
+	service := meshtest.Object("Service", "shop/docs", "selector: {app: docs}", "ports: [{name: http, port: 8080}]")
+	checkCases(t, []testCase{
+		{"exportTo", service + route("docs"), service + exported("docs", "outer"), incomplete, "only with some gateways"},
+	})
+}
+
 func TestMisspelledGatewayIdentity(t *testing.T) {
 	named := func(id string) string { return route("web") + allowing("principals: [cluster.local/ns/"+id+"]") }
 	checkCases(t, []testCase{

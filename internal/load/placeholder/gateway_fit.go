@@ -174,12 +174,15 @@ func (f *fit) applyChange(before map[passage]identities) {
 		admitted identities
 	}
 	var additions []addition
+	kept := f.passagesAfter()
 	for key := range before {
-		if f.before().alwaysFails(key.to) { // its repair can lose no request
+		// A repair can lose no request. Without one, the destination more likely works, with parts that the input lacks.
+		isRepaired := f.before().alwaysFails(key.to) && (!kept.Has(key) || !f.after().alwaysFails(key.to))
+		if isRepaired {
 			before[key] = nil
 		}
 	}
-	replaced, checked := f.replacedPassages(before), sets.New[destination]()
+	replaced, checked := f.replacedPassages(before, kept), sets.New[destination]()
 	for _, route := range f.routesIn(f.after()) {
 		for _, to := range route.destinations {
 			restrictions := f.restrictions(f.after(), route, to)
@@ -208,13 +211,17 @@ func (f *fit) applyChange(before map[passage]identities) {
 // replacements has the gateways that could use the passages which a change removes, by route and by host.
 type replacements map[snapshot.Key]identities
 
-func (f *fit) replacedPassages(before map[passage]identities) replacements {
+func (f *fit) passagesAfter() sets.Set[passage] {
 	kept := sets.New[passage]()
 	for _, route := range f.routesIn(f.after()) {
 		for _, to := range route.destinations {
 			kept.Insert(passage{inventory.KeyOf(route.ref), to})
 		}
 	}
+	return kept
+}
+
+func (f *fit) replacedPassages(before map[passage]identities, kept sets.Set[passage]) replacements {
 	replaced := replacements{}
 	for _, route := range f.routesIn(f.before()) {
 		for _, to := range route.destinations {
