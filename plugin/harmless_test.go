@@ -37,6 +37,7 @@ func TestDelegateWithoutRoot(t *testing.T) {
 		{name: "unchanged direct response", base: delegate(gone, cart), head: delegate(gone, cart, route("/orders", to("cart")))},
 		blocked("first traffic for an empty subset", split("empty", "100", "0"), split("empty", "50", "50")),
 		blocked("more traffic for an undefined subset", split("typo", "90", "10"), split("typo", "50", "50")),
+		blocked("subset of a rule elsewhere", withCart(to("web, subset: v1")), withCart(to("wbe.other.svc.cluster.local"))),
 		blocked("deleted route", base, delegate(web)),
 		blocked("hidden route", base, delegate(web, cart)),
 		blocked("wider match", base, delegate(route("/c", to("cart")), web)),

@@ -105,7 +105,7 @@ func (d *delegate) hasKnownDestinations(m routespec.Match, base *delegate) bool 
 	}
 	failed, moved := 0.0, 0.0 // shares of the match's requests
 	for _, target := range old.GetRoute() {
-		if base.isBroken(target.GetDestination()) {
+		if to := target.GetDestination(); base.isBroken(to) && !base.mayHaveRuleElsewhere(to) {
 			failed += shareOf(old, target)
 		}
 	}
@@ -160,6 +160,16 @@ func (d *delegate) isBroken(to *networking.Destination) bool {
 	lacksPort := port != 0 && !slices.ContainsFunc(services, func(svc *mesh.Service) bool { return svc.Port(port) != nil })
 	lacksSubset := !d.hasEndpoints(to) && d.hasEndpoints(&networking.Destination{Host: to.GetHost(), Port: to.GetPort()})
 	return !isAssumed && (lacksPort || lacksSubset)
+}
+
+// mayHaveRuleElsewhere reports a subset of a host without any DestinationRule in the input. The root's repository might have it.
+func (d *delegate) mayHaveRuleElsewhere(to *networking.Destination) bool {
+	for _, rule := range d.view.DestinationRules {
+		if d.view.ResolveHost(rule.Spec.GetHost(), rule.Namespace) == to.GetHost() {
+			return false
+		}
+	}
+	return to.GetSubset() != "" && d.hasEndpoints(&networking.Destination{Host: to.GetHost(), Port: to.GetPort()})
 }
 
 // hasEndpoints reports whether the input has a workload for a destination's port and subset.
