@@ -115,6 +115,8 @@ func printDifferences(w *textui.Printer, c *result.ProxyComparison, all bool) {
 		heading = "The proxies have no host in common"
 	case c.DifferingHosts > 0:
 		heading += ", " + withCommas(c.DifferingHosts) + " with different configuration"
+	case len(c.Differences) > 0:
+		heading += ", and only shared resources differ"
 	default:
 		heading += ", with the same configuration"
 	}

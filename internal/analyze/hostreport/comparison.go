@@ -101,7 +101,7 @@ func (c *comparison) compareShared(a, b pieces) {
 		if a[key] != nil && b[key] != nil {
 			causes = c.whyPiecesDiffer(sharedHost, []pieceKey{key})
 			if len(causes) == 0 {
-				causes = []result.Cause{c.differingAttributes()}
+				causes = c.otherCauses([]pieceKey{key})
 			}
 		} else {
 			causes = c.onlyInOne(origins(a[key]), origins(b[key]))

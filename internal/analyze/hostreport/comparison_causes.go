@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/predict/envoy"
 	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
+	"github.com/mesh-audit/mesh-audit/internal/resource/trafficextension"
 	"github.com/mesh-audit/mesh-audit/internal/results/hostxds"
 )
 
@@ -117,7 +118,7 @@ func (c *comparison) whyHostDiffers(host string) (causes []result.Cause) {
 			c.omittedPorts(host, differing), c.whyPiecesDiffer(host, differing))
 	}
 	if len(differing) > 0 && len(causes) == 0 {
-		causes = append(causes, c.differingAttributes())
+		causes = c.otherCauses(differing)
 	}
 	if hasOtherDomains {
 		causes = append(causes, c.whyDomainsDiffer(host))
@@ -241,6 +242,25 @@ func (c *comparison) whyDomainsDiffer(host string) result.Cause {
 		return result.Cause{Word: "short-name", Text: "only clients in a Service's own namespace can use its short name"}
 	}
 	return result.Cause{Word: "domains", Text: "the proxies' routes accept different names for the host"}
+}
+
+// otherCauses explains differing pieces whose own sources are the same.
+func (c *comparison) otherCauses(keys []pieceKey) []result.Cause {
+	a, b := c.sides[0], c.sides[1]
+	hasListener := slices.ContainsFunc(keys, func(key pieceKey) bool { return key.Type == "lds" })
+	if hasListener && a.Inbound != nil && b.Inbound != nil {
+		if causes := c.onlyInOne(a.outboundPolicies(), b.outboundPolicies()); len(causes) > 0 {
+			return causes
+		}
+	}
+	return []result.Cause{c.differingAttributes()}
+}
+
+// outboundPolicies returns the policies that also configure a sidecar's outbound listeners. Only its inbound listeners name them.
+func (s *side) outboundPolicies() []result.Ref {
+	return slices.DeleteFunc(slices.Clone(s.Inbound.Policies), func(policy result.Ref) bool {
+		return !slices.Contains([]string{"Telemetry", "WasmPlugin", trafficextension.Kind}, policy.Kind)
+	})
 }
 
 // differingAttributes lists what else can cause a difference: outbound configuration depends only on the scope's key.

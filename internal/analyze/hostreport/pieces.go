@@ -152,7 +152,8 @@ func (s *side) put(host string, key pieceKey, p *piece) {
 // hostOfPart also recognizes the virtual host of a route's host that no service has. istiod names it [NAMESPACE/]HOST:PORT.
 func hostOfPart(part *result.Part) string {
 	host, _, hasPort := strings.Cut(part.Name, ":")
-	if part.Service == "" && hasPort && !part.By.IsZero() {
+	isPlaceholder := host == "blackhole" // for a gateway's port without routes
+	if part.Service == "" && hasPort && !part.By.IsZero() && !isPlaceholder {
 		return host[strings.IndexByte(host, '/')+1:]
 	}
 	return part.Service
