@@ -2,6 +2,7 @@ package plugin_test
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
@@ -81,6 +82,18 @@ func TestScrapeAnnotationOfCluster(t *testing.T) {
 			base := pay + service + monitor
 			m.expect(c.want, "", "diff", "--on", stored, "--base", m.file(base), "-f", m.file(base+strictShop), "--fail-on", "lost")
 		})
+	}
+}
+
+func TestRelabelingsStoreNoCredential(t *testing.T) {
+	const key = planted + "x4Zt9Lw2Vb8Nc5Kd"
+	m := newOutageMesh(t)
+	monitor := m.object(monitoringAPI, "PodMonitor", "shop/all", "selector: {}", "podMetricsEndpoints: [{portNumber: 9090, relabelings: ["+
+		"{action: keep, sourceLabels: [__meta_kubernetes_pod_annotation_scrape_key], regex: 'true|"+key+"'}, "+
+		"{targetLabel: __metrics_path__, sourceLabels: [__metrics_path__], regex: /"+planted+", replacement: /"+key+"}]}]")
+	stored := writtenTexts(t, filepath.Dir(snapshotFile(t, m.file(monitor))))[0]
+	if strings.Contains(stored, planted) || !strings.Contains(stored, "true|REDACTED") {
+		t.Errorf("%q", stored)
 	}
 }
 

@@ -159,6 +159,12 @@ func MaskQuery(path string) string {
 	return m.paths(m.query(path))
 }
 
+// MaskExpression masks the random literals of a regular expression.
+func MaskExpression(expression string) string {
+	var m Masker
+	return maskLiterals(expression, func(literal string) string { return m.segments(literal) })
+}
+
 // replaceGroups replaces the last group of each match. edit receives all groups.
 func replaceGroups(pattern *regexp.Regexp, text string, edit func(groups []string) string) string {
 	var out strings.Builder

@@ -70,7 +70,29 @@ func pathLevel(path string) level {
 }
 
 func (m *Masker) runs(text string, l level) string {
-	return replaceGroups(longRun, text, func(groups []string) string { return m.word(groups[1], l) })
+	return replaceGroups(longRun, text, func(groups []string) string {
+		if isCamelCase(groups[1]) {
+			return groups[1]
+		}
+		return m.word(groups[1], l)
+	})
+}
+
+var (
+	operationName = regexp.MustCompile(`^[A-Za-z]+(V\d)?$`)
+	camelWord     = regexp.MustCompile(`[A-Z]?[a-z]+`)
+	shortWords    = strings.Fields(`as at by do id if in is my no of on or to up`)
+)
+
+// isCamelCase recognizes a name such as GetAPIKeyByUserID, which has as many capitals as a key.
+func isCamelCase(text string) bool {
+	const minWords, minLetters = 3, 3
+	words := camelWord.FindAllString(text, -1)
+	isNoWord := func(word string) bool {
+		word = strings.ToLower(word)
+		return !slices.Contains(shortWords, word) && (len(word) < minLetters || !strings.ContainsAny(word, "aeiouy"))
+	}
+	return len(words) >= minWords && operationName.MatchString(text) && !slices.ContainsFunc(words, isNoWord)
 }
 
 // StandIns returns the texts that can replace a segment of a logged path, the best one first, or nil if the segment is harmless.

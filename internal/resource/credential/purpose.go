@@ -17,7 +17,7 @@ const (
 
 var (
 	// standardHeader matches the headers that HTTP clients and proxies fill with an address, a format or a product name.
-	standardHeader = regexp.MustCompile(`(?i)^(host|origin|referer|user-agent|content-type|accept(-.*)?|forwarded|x-requested-with|` +
+	standardHeader = regexp.MustCompile(`(?i)^(host|origin|user-agent|content-type|accept(-.*)?|forwarded|x-requested-with|` +
 		`x-forwarded-(for|host|port|proto|client-cert))$`)
 	// selectorWords cancel the evidence of a word such as "key", as in x-routing-key.
 	selectorWords = strings.Fields(`routing route partition shard cache affinity tenant experiment canary variant preview`)
@@ -38,8 +38,11 @@ func (m *Masker) adjust(name string, l level) level {
 	words := slices.DeleteFunc(wordsOf(name), func(word string) bool { return word == "x" })
 	isProof := l == possible && (len(words) <= 1 || slices.Contains(proofWords, words[len(words)-1]))
 	isSelector := l == possible && len(words) > 1 && slices.Contains(selectorWords, words[len(words)-2])
-	if !isProof && (isSelector || m.purpose == selects) {
+	switch {
+	case !isProof && m.purpose == selects:
 		return described
+	case !isProof && isSelector:
+		return unnamed
 	}
 	return l
 }

@@ -114,6 +114,9 @@ func (m *Masker) object(fields map[string]any, at place) {
 	}
 	at.denies = at.denies != (fields["invert_match"] == true || fields["invertMatch"] == true)
 	pair, isPair := pairOf(fields, at)
+	if at.name != "" && !m.IsFormat19 { // a tag that reads a header or variable has two names
+		pair.level = max(pair.level, at.level)
+	}
 	typeName, _ := fields["type"].(string)
 	for _, field := range slices.Collect(maps.Keys(fields)) {
 		inner := at.child(field)
@@ -275,7 +278,8 @@ func (m *Masker) leaf(text string, at place) string {
 		if at.level > public && !isDocument {
 			text = m.value(text, at.level)
 		}
-		if at.isOpaque && strings.HasPrefix(text, "/") {
+		isProviderPath := at.purpose == grants && (at.parent == "path" || at.parent == "pathprefix")
+		if (at.isOpaque || isProviderPath) && strings.HasPrefix(text, "/") {
 			text = m.segments(text)
 		}
 	}

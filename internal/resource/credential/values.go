@@ -25,6 +25,8 @@ var (
 	passphrase      = regexp.MustCompile(`^([\w.,!?-]+)( [\w.,!?-]+)+$`)
 	jwtPattern      = regexp.MustCompile(`eyJ[\w-]+\.(eyJ[\w-]+)\.([\w-]{17,})`)
 	hostPattern     = regexp.MustCompile(`^([a-z0-9*-]+\.)+[a-z]+(:\d+)?$`)
+	// otherAddress matches an email address, and the rest of a wildcard such as *.example.com or 192.168.*.
+	otherAddress = regexp.MustCompile(`^([a-z0-9._+-]*@|\.)([a-z0-9-]+\.)+[a-z]+$|^(\d{1,3}\.){2,3}$`)
 	// selfDescribed matches plain words such as "mysecretkey".
 	selfDescribed = regexp.MustCompile(`^[\w-]*(secret|passw)[\w-]*$`)
 
@@ -39,14 +41,15 @@ var (
 
 // value masks the credentials in the value of a header or field.
 func (m *Masker) value(text string, l level) string {
+	grantsAccess := m.purpose == grants && l >= granting
 	switch {
 	case len(text) < minLength:
 		return text
-	case l > public && m.isGranted(text), m.purpose == grants && l >= granting && isPassphrase(text):
+	case l > public && m.isGranted(text), grantsAccess && isPassphrase(text):
 		return m.mask(text)
 	case strings.Contains(text, "://"):
-		return m.urls(text, false)
-	case strings.Contains(text, `{"`): // such as the claims of a simulated token
+		return m.urls(text, grantsAccess)
+	case strings.Contains(text, `{"`) && !grantsAccess: // such as the claims of a simulated token
 		return text
 	case (l == possible || l == granting) && selfDescribed.MatchString(text):
 		return m.mask(text)
@@ -105,7 +108,7 @@ func isLocation(word string, l level) bool {
 		return true
 	case strings.HasPrefix(word, "/"):
 		return l < granting || strings.Count(word, "/") > 1 && !isRandom(word)
-	case l == granting && net.ParseIP(word) != nil:
+	case l == granting && (net.ParseIP(word) != nil || otherAddress.MatchString(word)):
 		return true
 	case hostPattern.MatchString(word):
 		return l < certain || strings.Contains(word, ".svc") || strings.Contains(word, ":")

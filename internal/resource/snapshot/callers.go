@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	"sigs.k8s.io/gateway-api/pkg/consts"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 )
 
 // Caller is a resource that makes the API server, Flagger or Prometheus send requests: a webhook configuration, an APIService,
@@ -39,7 +41,7 @@ type ScrapeClass struct {
 	Default, HasCertificate bool
 }
 
-// Relabeling is a rule of a monitor, with Prometheus's defaults and an action in lowercase.
+// Relabeling is a rule of a monitor, with Prometheus's defaults and an action in lowercase. Only a filter keeps its Regex.
 type Relabeling struct {
 	Action, TargetLabel, Separator, Regex string
 	SourceLabels                          []string
@@ -140,12 +142,18 @@ type writtenRelabeling struct {
 }
 
 func (r writtenRelabeling) withDefaults() Relabeling {
-	regex := ""
-	if r.Regex != nil {
-		regex = fmt.Sprint(r.Regex)
+	rule := Relabeling{strings.ToLower(r.Action), r.TargetLabel, ptr.Deref(r.Separator, ";"), "(.*)", r.SourceLabels}
+	if r.Regex != nil && rule.Filters() {
+		rule.Regex = cmp.Or(fmt.Sprint(r.Regex), rule.Regex)
 	}
-	return Relabeling{strings.ToLower(r.Action), r.TargetLabel, ptr.Deref(r.Separator, ";"), cmp.Or(regex, "(.*)"), r.SourceLabels}
+	if !slices.ContainsFunc(r.SourceLabels, storedLabel.MatchString) {
+		rule.Regex = credential.MaskExpression(rule.Regex)
+	}
+	return rule
 }
+
+// storedLabel matches the labels of a target whose values a snapshot has. Others, such as annotations, can be credentials.
+var storedLabel = regexp.MustCompile(`^__meta_kubernetes_((pod|service)_label_|namespace$|service_name$)`)
 
 // rewrites reports whether a relabeling changes the address or scheme of the scrape.
 func (r writtenRelabeling) rewrites() bool {
