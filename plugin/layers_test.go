@@ -211,6 +211,19 @@ func TestUnanalyzedEditNeverPassesInAPreview(t *testing.T) {
 	}
 }
 
+func TestPruningAnUnanalyzedResource(t *testing.T) {
+	const cilium = "---\napiVersion: cilium.io/v2\nkind: CiliumNetworkPolicy\nmetadata: {namespace: shop, name: in, labels: {team: a}}\n" +
+		"spec: {endpointSelector: {}, ingress: [{fromEntities: [all]}]}\n"
+	cart := appWithService("shop/cart")
+	t.Chdir(repository{
+		"mesh.yaml": meshtest.Namespaces("shop", "front") + cart + appWithService("front/ui") + cilium,
+		"cart.yaml": cart, "both.yaml": cart + cilium, "front.yaml": appWithService("front/ui"),
+	}.write(t, t.TempDir()))
+	checkStatuses(t, 3, "--base mesh.yaml -f cart.yaml --prune -l team=a", "--on mesh.yaml -f cart.yaml --prune -l team=a")
+	checkStatuses(t, 0, "--base mesh.yaml -f cart.yaml --prune -l team=b", "--base mesh.yaml -f both.yaml --prune -l team=a",
+		"--base mesh.yaml -f front.yaml --prune -l team=a")
+}
+
 // istioctl install and helm upgrade delete the resources that the new settings no longer generate.
 func TestReinstalledResourcesInAPreview(t *testing.T) {
 	operator := func(name, gateway string) string {
@@ -234,7 +247,10 @@ func TestIstiodVariablesFromAnotherLayer(t *testing.T) {
 	flags := "apiVersion: v1\nkind: ConfigMap\nmetadata: {namespace: istio-system, name: flags}\n" +
 		"data: {PILOT_FILTER_GATEWAY_CLUSTER_CONFIG: 'true'}\n"
 	mesh := istiod + lawMesh + ingressFeature
-	t.Chdir(repository{"rest/mesh.yaml": mesh, "new/flags.yaml": flags, "all-new/mesh.yaml": mesh, "all-new/flags.yaml": flags}.
-		write(t, t.TempDir()))
-	checkSameReport(t, "scope -f all-new", "scope -f new --on rest")
+	t.Chdir(repository{
+		"rest/mesh.yaml": mesh, "new/flags.yaml": flags, "all-new/mesh.yaml": mesh, "all-new/flags.yaml": flags,
+		"all-old/mesh.yaml": mesh, "all-old/flags.yaml": strings.Replace(flags, "true", "false", 1),
+	}.write(t, t.TempDir()))
+	checkSameReport(t, "scope -f all-new", "scope -f new --on rest", "scope -f new --on all-old")
+	checkSameReport(t, "diff --base all-old --head all-new", "diff --base all-old -f new/flags.yaml")
 }

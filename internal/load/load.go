@@ -78,6 +78,8 @@ type Object struct {
 	ManagedBy *result.Ref
 	// DerivedFrom is the Istio installation from whose settings package install derived the object, or nil.
 	DerivedFrom *result.Ref
+	// WrittenContainer is istiod's container before package install replaced its references to ConfigMaps, or nil.
+	WrittenContainer *corev1.Container
 	// Provenance is set for the objects that package complete generates.
 	Provenance *snapshot.Provenance
 }

@@ -36,8 +36,9 @@ func (t *parsedText) findUnanalyzed(text []byte) {
 	t.hash = maphash.Bytes(textSeed, bytes.TrimSpace(text))
 	for _, gap := range t.gaps {
 		if isPolicy, _ := snapshot.CNIPolicyKind(gap.Object.Kind); isPolicy {
+			digest, labels := describePolicy(gap.Object, text)
 			t.unanalyzed = append(t.unanalyzed, render.Unanalyzed{
-				Object: gap.Object, Digest: policyDigest(gap.Object, text), Scope: render.AffectsPods, Namespace: gap.Object.Namespace,
+				Object: gap.Object, Digest: digest, Labels: labels, Scope: render.AffectsPods, Namespace: gap.Object.Namespace,
 				Reason: effect.Problem("this kind of network policy can block connections, but mesh-audit does not evaluate it."),
 			})
 		}
@@ -71,9 +72,24 @@ func (t *parsedText) findEmbedded(d document) {
 			t.noteRouteOwner(doc)
 		}
 		if !isReadKind(doc.Kind) {
-			t.unanalyzed = append(t.unanalyzed, render.Embedded(&doc)...)
+			for _, part := range render.Embedded(&doc) {
+				part.Labels = labelsIn(&doc)
+				t.unanalyzed = append(t.unanalyzed, part)
+			}
 		}
 	}
+}
+
+// labelsIn returns nil only if the document is no resource.
+func labelsIn(doc *source.Document) map[string]string {
+	var resource struct {
+		Metadata struct{ Labels map[string]string }
+	}
+	resource.Metadata.Labels = map[string]string{}
+	if doc.Kind == "" || doc.Decode(&resource) != nil {
+		return nil
+	}
+	return resource.Metadata.Labels
 }
 
 var principalPattern = regexp.MustCompile(`"[^"]*/ns/([^"/]+)/sa/([^"/]+)"`)
@@ -92,17 +108,17 @@ func variableIdentities(spec any) (patterns []string) {
 	return patterns
 }
 
-// policyDigest ignores formatting and metadata. Cilium has its rules in either spec or specs.
-func policyDigest(ref result.Ref, text []byte) string {
+// describePolicy returns a digest that ignores formatting and metadata. Cilium has its rules in either spec or specs.
+func describePolicy(ref result.Ref, text []byte) (digest string, labels map[string]string) {
 	id := []string{ref.Kind, ref.Namespace, ref.Name}
 	for _, doc := range source.Split("", text) {
 		var policy struct{ Spec, Specs any }
 		sameNamespace := doc.Namespace == "" || ref.Namespace == "" || doc.Namespace == ref.Namespace
 		if doc.Ref().Kind == ref.Kind && doc.Name == ref.Name && sameNamespace && doc.Decode(&policy) == nil {
-			return source.Digest(id, policy)
+			return source.Digest(id, policy), labelsIn(&doc)
 		}
 	}
-	return source.Digest(id, text)
+	return source.Digest(id, text), nil
 }
 
 var (

@@ -52,11 +52,15 @@ func (c *comparison) namedDeletions(base *snapshot.Snapshot, files *load.Result)
 	return out, failure
 }
 
-// prunedFrom are the objects of base that have the labels of --prune and are not
-// given, where kubectl apply --prune looks for them: in the namespaces that the
-// files name, and among the cluster-scoped ones unless -n is given
-// (kubectl pkg/cmd/apply/prune.go).
+// prunedFrom returns the objects of base that --prune selects, and that are not given.
 func (c *comparison) prunedFrom(base *snapshot.Snapshot, given sets.Set[snapshot.Key]) []snapshot.Key {
+	prunes := c.pruning(given)
+	return slices.DeleteFunc(overlay.Keys(base, func(m *snapshot.Meta) bool { return prunes(m.Namespace, m.Labels) }), given.Has)
+}
+
+// pruning returns a test for the objects that have the labels of --prune, where kubectl apply --prune looks for them:
+// in the namespaces that the files name, and among the cluster-scoped ones unless -n is given (kubectl pkg/cmd/apply/prune.go).
+func (c *comparison) pruning(given sets.Set[snapshot.Key]) func(namespace string, own labels.Set) bool {
 	only := c.Namespace
 	visited := map[string]bool{"": only == ""}
 	for k := range given {
@@ -64,9 +68,7 @@ func (c *comparison) prunedFrom(base *snapshot.Snapshot, given sets.Set[snapshot
 			visited[k.Namespace] = true
 		}
 	}
-	return slices.DeleteFunc(overlay.Keys(base, func(m *snapshot.Meta) bool {
-		return visited[m.Namespace] && c.Prune.Matches(labels.Set(m.Labels))
-	}), func(k snapshot.Key) bool { return given.Has(k) })
+	return func(namespace string, own labels.Set) bool { return visited[namespace] && c.Prune.Matches(own) }
 }
 
 // findKey finds the object that KIND/NAMESPACE/NAME, or KIND/NAME of a cluster-

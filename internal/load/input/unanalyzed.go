@@ -87,6 +87,14 @@ func (c *comparison) describePreview(change *render.Change) {
 		replaced.Insert(inventory.KeyOf(part.Object))
 	}
 	change.Base = cmp.Or(below.summary(), &render.Summary{})
+	if c.Prune != nil {
+		prunes := c.pruning(replaced)
+		for _, part := range change.Base.Unanalyzed {
+			if part.Labels != nil && prunes(part.Object.Namespace, part.Labels) {
+				replaced.Insert(inventory.KeyOf(part.Object))
+			}
+		}
+	}
 	change.BaseIsUnknown = !below.manifests()
 	change.SeesRemovals = false
 	change.Exclude = c.Exclude

@@ -2,6 +2,7 @@ package install
 
 import (
 	"maps"
+	"reflect"
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -12,15 +13,26 @@ import (
 )
 
 // ResolveEnvironment replaces istiod's references to ConfigMaps of the input with their values.
-// Other references remain, and later stages report them.
+// Other references remain, and later stages report them. A second call starts from the references, because a ConfigMap can be replaced.
 func ResolveEnvironment(objects []load.Object) {
-	for _, o := range objects {
+	for i := range objects {
+		o := &objects[i]
 		deployment, ok := o.Obj.(*appsv1.Deployment)
 		if !ok {
 			continue
 		}
-		if container := snapshot.DiscoveryContainer(deployment); container != nil {
-			resolveContainer(container, configMapsIn(objects, deployment.Namespace))
+		container := snapshot.DiscoveryContainer(deployment)
+		if container == nil {
+			continue
+		}
+		if o.WrittenContainer != nil {
+			written := o.WrittenContainer.DeepCopy()
+			container.Env, container.EnvFrom = written.Env, written.EnvFrom
+		}
+		before := container.DeepCopy()
+		resolveContainer(container, configMapsIn(objects, deployment.Namespace))
+		if !reflect.DeepEqual(before, container) {
+			o.WrittenContainer = before
 		}
 	}
 }
