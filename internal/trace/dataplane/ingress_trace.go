@@ -126,7 +126,7 @@ func (n *Network) UpstreamRequest(rule *IngressRule, r Request) (Request, bool) 
 		next.Header.Set("Host", rule.upstreamHost(r.Host))
 	}
 	if pods := n.Backends(svc); !upstream.ClusterIP && len(pods) > 0 && TargetPort(rule.port, pods[0]) != 0 {
-		next.Host, next.Port = pods[0].Workload()+"."+pods[0].Namespace+podDomain, TargetPort(rule.port, pods[0])
+		next.Host, next.Port = pods[0].PodHost(), TargetPort(rule.port, pods[0])
 	}
 	return next, true
 }

@@ -189,7 +189,7 @@ func annotatedScrape(pod *Pod) snapshot.Probe {
 
 func scrape(from Source, pod *Pod, probe snapshot.Probe, object result.Ref, field string) SystemRequest {
 	return SystemRequest{Object: object, Field: field, Target: pod.Namespace + "/" + pod.Workload(), Request: Request{
-		Source: from, Scheme: Scheme(probe.Scheme), Host: pod.Workload() + "." + pod.Namespace + podDomain, Port: probe.Port, Path: probe.Path,
+		Source: from, Scheme: Scheme(probe.Scheme), Host: pod.PodHost(), Port: probe.Port, Path: probe.Path,
 	}}
 }
 

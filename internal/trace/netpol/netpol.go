@@ -264,6 +264,25 @@ func (e *Evaluator) Opening(pod *snapshot.Pod, port int) result.Ref {
 	return result.Ref{}
 }
 
+// ListedPorts returns the single TCP port numbers in the ingress rules of the policies that select a pod by its labels.
+func (e *Evaluator) ListedPorts(pod *snapshot.Pod) (ports []int) {
+	if e == nil {
+		return nil
+	}
+	for _, p := range selecting(e.ingress, pod) {
+		for _, r := range p.rules {
+			for _, entry := range r.ports {
+				isTCP := entry.Protocol == nil || *entry.Protocol == corev1.ProtocolTCP
+				isNumber := entry.Port != nil && entry.Port.IntVal > 0 && entry.EndPort == nil
+				if isTCP && isNumber && !p.selector.Empty() {
+					ports = append(ports, int(entry.Port.IntVal))
+				}
+			}
+		}
+	}
+	return ports
+}
+
 // AdmitsOtherPods reports whether an ingress rule opens a TCP port of a pod to another namespace, or to pods with certain labels.
 func (e *Evaluator) AdmitsOtherPods(pod *snapshot.Pod, port int) bool {
 	c := &Connection{To: Peer{Pod: pod}, Port: port, Protocol: corev1.ProtocolTCP}

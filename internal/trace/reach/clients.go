@@ -74,7 +74,7 @@ func (c *Client) IsOnly(host string) bool { return c.sibling[Head] == nil && c.i
 
 func (c *Client) isNamedBy(host string) bool {
 	label, _, _ := strings.Cut(host, ".")
-	return c.Kind == Workload && label == c.Pods[Head].Name
+	return c.Kind == Workload && (label == c.Pods[Head].Name || host == c.Pods[Head].PodHost())
 }
 
 // from replaces the source of a request, but keeps an address that the search has chosen.

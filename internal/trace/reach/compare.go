@@ -152,6 +152,9 @@ func (c *Comparison) Differences(ctx context.Context, visit func(*Difference)) e
 	if err := c.compareIngressRules(ctx, shown, visit); err != nil {
 		return err
 	}
+	if err := c.comparePodPorts(ctx, visit); err != nil {
+		return err
+	}
 	return c.compareSystemClients(ctx, visit)
 }
 

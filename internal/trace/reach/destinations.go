@@ -27,6 +27,8 @@ type Destination struct {
 	Ports [2]*mesh.Port
 	// Named marks an address from the configuration of its only client; see Comparison.NamedDestinations.
 	Named bool
+	// AllowedPort marks a pod's port that a NetworkPolicy opens to the client, and that no Service lists; see Comparison.comparePodPorts.
+	AllowedPort bool
 	// Filtered and UnknownClass mark a scrape that might not happen as traced; see dataplane.SystemRequest.
 	Filtered, UnknownClass bool
 
