@@ -35,6 +35,9 @@ func (c *classifier) applyEvidence(v *verdict) []*verdict {
 	switch {
 	case v.madeUp:
 		return append(c.knownExceptions(v), v)
+	case v.Destination.AllowedPort: // metrics name no host for a pod's address, so they cannot show that the port is unused
+		v.presumed = true
+		return []*verdict{v}
 	case c.traffic == nil:
 		v.presumed = c.isDeclaredLoss(v)
 		return []*verdict{v}
@@ -81,7 +84,7 @@ func (c *classifier) applyEvidence(v *verdict) []*verdict {
 
 // isDeclaredLoss reports new passthrough traffic that loses mutual TLS or a route, and whose host one of its clients names.
 func (c *classifier) isDeclaredLoss(v *verdict) bool {
-	return v.category == passthrough && !c.witnesses.Declared(v.request(), v.Clients).Empty() && !v.request().IsDirect()
+	return v.category == passthrough && !c.witnesses.Declared(v.request(), v.Clients).Empty() && v.request().UsesMTLSOrRoute()
 }
 
 // divideBypass makes a bypass of an egress gateway a potential failure for the clients that do not send the request.

@@ -3,6 +3,7 @@ package declared
 import (
 	"cmp"
 	"context"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
@@ -22,6 +23,9 @@ func BlockedFileAddresses(ctx context.Context, head *dataplane.Network, before, 
 	var gaps effect.Gaps
 	c := newChecker(ctx, head, nil)
 	for _, r := range added {
+		if isOwnAddress(head, r) {
+			continue
+		}
 		r.Port = cmp.Or(r.Port, r.NamedAddress().DefaultPort())
 		f := c.checkDependency(r, after, target{})
 		if f == nil || len(f.Paths) == 0 || dataplane.Worst(f.Paths).Outcome.Reason != dataplane.RegistryOnly {
@@ -35,4 +39,14 @@ func BlockedFileAddresses(ctx context.Context, head *dataplane.Network, before, 
 		}
 	}
 	return gaps.List
+}
+
+// isOwnAddress reports a host and port that have the name of their workload and one of its container ports, as in a server section.
+func isOwnAddress(n *dataplane.Network, r dependency.Record) bool {
+	pod := n.Pod(dataplane.Source{Namespace: r.Client.Namespace, Workload: r.Client.Name})
+	if pod == nil || r.Scheme != "" || !strings.HasPrefix(r.Host, r.Client.Name+".") {
+		return false
+	}
+	isListed, _ := dataplane.DeclaresPort(pod.Pod, r.Port)
+	return isListed
 }

@@ -19,7 +19,7 @@ import (
 func UnlistedTargetPorts(ctx context.Context, base, head *dataplane.Network, selects func(*Failure) bool) []result.Gap {
 	var gaps effect.Gaps
 	for _, svc := range head.Services() {
-		if base.In(svc.Cluster).Service(svc.Namespace, svc.Name) != nil || !missesKnownPorts(head, svc) {
+		if base.In(svc.Cluster).Service(svc.Namespace, svc.Name) != nil || !missesKnownPorts(base, head, svc) {
 			continue
 		}
 		isBackend := func(to *networking.Destination) bool { return to.GetHost() == head.Host(svc) }
@@ -39,13 +39,17 @@ func UnlistedTargetPorts(ctx context.Context, base, head *dataplane.Network, sel
 	return gaps.List
 }
 
-func missesKnownPorts(n *dataplane.Network, svc *dataplane.Service) bool {
-	pods := n.Backends(svc)
+// missesKnownPorts is false for a port that another Service already targets, as the stable Service does for a new canary Service.
+func missesKnownPorts(base, head *dataplane.Network, svc *dataplane.Service) bool {
+	pods := head.Backends(svc)
 	for _, pod := range pods {
 		for i := range svc.Spec.Ports {
 			port := dataplane.TargetPort(&svc.Spec.Ports[i], pod)
 			isListed, listsOthers := dataplane.DeclaresPort(pod.Pod, port)
 			if isListed || !listsOthers || pod.OnlyHelpersListPorts || pod.IsProbed(port) {
+				return false
+			}
+			if old := base.Pod(pod.Source()); old != nil && base.IsServiceTarget(old, port) {
 				return false
 			}
 		}

@@ -3,6 +3,9 @@ package gate
 import (
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
@@ -126,19 +129,43 @@ func (e edits) isBrokenAddition(f *result.Finding) bool {
 	return f.Severity == result.SeverityError && f.Rule != ruleUnexposedPort && e.isAddition(f)
 }
 
-var securityPolicies = []string{"AuthorizationPolicy", "PeerAuthentication", "RequestAuthentication"}
-
-// isMistypedPolicy requires that lint found the intended labels, and that no chart or operator might create the selected pods.
+// isMistypedPolicy requires that lint found the intended labels, and that no Service, chart or operator suggests the selected pods.
 func (e edits) isMistypedPolicy(f *result.Finding, head *snapshot.Snapshot) bool {
-	isTypo := f.Rule == ruleSelectsNothing && len(f.Fix) > 0 && slices.Contains(securityPolicies, f.Object.Kind)
+	if f.Rule != ruleSelectsNothing || len(f.Fix) == 0 || !e.isAddition(f) {
+		return false
+	}
+	cluster := head.In(f.Object.Cluster)
+	selector := securitySelector(cluster, inventory.KeyOf(f.Object))
+	hasSelector := func(svc snapshot.Config[*corev1.ServiceSpec]) bool {
+		return svc.Namespace == f.Object.Namespace && labels.ValidatedSetSelector(selector).Matches(labels.Set(svc.Spec.Selector)) &&
+			!e.adds(svc.Key()) // a new Service can repeat the typo
+	}
 	pods := snapshot.Key{Kind: inventory.Workload, Namespace: f.Object.Namespace}
-	return isTypo && e.isAddition(f) && !inventory.OfSnapshot(head).MayBeCreated(pods)
+	return len(selector) > 0 && !slices.ContainsFunc(cluster.Services, hasSelector) && !inventory.OfSnapshot(head).MayBeCreated(pods)
+}
+
+func (e edits) adds(key snapshot.Key) bool {
+	in := e.byObject[key]
+	return in != nil && in.Base.IsZero()
+}
+
+// securitySelector returns the labels that a security policy selects. It is nil for other kinds.
+func securitySelector(s *snapshot.Snapshot, key snapshot.Key) map[string]string {
+	if p := snapshot.Find(s.AuthorizationPolicies, key); p != nil {
+		return p.Spec.GetSelector().GetMatchLabels()
+	}
+	if p := snapshot.Find(s.PeerAuthentications, key); p != nil {
+		return p.Spec.GetSelector().GetMatchLabels()
+	}
+	if p := snapshot.Find(s.RequestAuthentications, key); p != nil {
+		return p.Spec.GetSelector().GetMatchLabels()
+	}
+	return nil
 }
 
 // isAddition reports whether the change adds a finding's resource, and does not just rename it.
 func (e edits) isAddition(f *result.Finding) bool {
-	in := e.byObject[inventory.KeyOf(f.Object)]
-	return in != nil && in.Base.IsZero() && !e.isRenamed(f)
+	return e.adds(inventory.KeyOf(f.Object)) && !e.isRenamed(f)
 }
 
 // isRenamed reports whether a removed resource had the same finding.

@@ -172,15 +172,29 @@ func TestPassthroughToNamedHost(t *testing.T) {
 	client := payNaming("http://cart")
 	plain := meshtest.Namespace("data") + meshtest.Workload{Name: "data/store"}.String() +
 		meshtest.Object("Service", "data/store", "selector: {app: store}, ports: [{name: http, port: 80}]") + payNaming("http://store.data")
+	noTLS := client + meshtest.Object("PeerAuthentication", "shop/default", "mtls: {mode: DISABLE}")
+	rewritten := noTLS + meshtest.Object("VirtualService", "shop/cart", "hosts: [cart]",
+		"http: [{rewrite: {uri: /v2/}, route: [{destination: {host: cart}}]}]")
+	entry := meshtest.Object("ServiceEntry", "shop/api", "hosts: [api.example.net], resolution: DNS",
+		"ports: [{number: 80, name: http, protocol: HTTP}], endpoints: [{address: api.example.net}]")
+	external := payNaming("http://api.example.net") + entry
+	redirected := replaced(external, "address: api.", "address: proxy.")
+	alias := payNaming("http://api") + entry +
+		meshtest.Object("Service", "shop/api", "type: ExternalName, externalName: api.example.net, ports: [{name: http, port: 80}]")
 	checkEdits(t, shop, "lost", map[string]editCase{
-		"hidden":                  {client, client + hidden, "failed"},
-		"imported":                {client, client + imported, "passed"},
-		"not named":               {payPods, payPods + hidden, "passed"},
-		"no longer named":         {client, payPods + hidden, "passed"},
-		"server without a proxy":  {plain, plain + hidden, "passed"},
-		"already hidden":          {client + hidden, client + hidden + harmless, "passed"},
-		"repair":                  {client + hidden, client + imported, "passed"},
-		"only other clients lose": {client, client + replaced(hidden, "namespace: shop", "namespace: front"), "passed"},
+		"mTLS is disabled":          {noTLS, noTLS + hidden, "passed"},
+		"only a route is lost":      {rewritten, rewritten + hidden, "failed"},
+		"endpoint is the host":      {external, external + hidden, "passed"},
+		"another endpoint":          {redirected, redirected + hidden, "failed"},
+		"alias of an external host": {alias, alias + hidden, "passed"},
+		"hidden":                    {client, client + hidden, "failed"},
+		"imported":                  {client, client + imported, "passed"},
+		"not named":                 {payPods, payPods + hidden, "passed"},
+		"no longer named":           {client, payPods + hidden, "passed"},
+		"server without a proxy":    {plain, plain + hidden, "passed"},
+		"already hidden":            {client + hidden, client + hidden + harmless, "passed"},
+		"repair":                    {client + hidden, client + imported, "passed"},
+		"only other clients lose":   {client, client + replaced(hidden, "namespace: shop", "namespace: front"), "passed"},
 	})
 
 	t.Chdir(t.TempDir())
@@ -199,16 +213,19 @@ func TestNewPolicyWithMistypedSelector(t *testing.T) {
 	}
 	typo, chart := policy("pays"), unrenderedRelease("shop/flows")
 	selector := "selector: {matchLabels: {app: pays}}"
+	service := replaced(payService("pays", 8080), "app: pay}", "app: pays}")
 	checkEdits(t, shop+payPods, defaultConditions, map[string]editCase{
-		"typo":               {"", typo, "failed"},
-		"PeerAuthentication": {"", meshtest.Object("PeerAuthentication", "shop/pay", selector, "mtls: {mode: STRICT}"), "failed"},
-		"Telemetry":          {"", meshtest.Object("Telemetry", "shop/pay", selector), "passed"},
-		"right selector":     {"", policy("pay"), "passed"},
-		"future workload":    {"", policy("ledger"), "passed"},
-		"beside a chart":     {chart, chart + typo, "passed"},
-		"standing typo":      {typo, typo + harmless, "passed"},
-		"renamed policy":     {typo, replaced(typo, "name: pay", "name: access"), "passed"},
-		"repair":             {typo, policy("pay"), "passed"},
+		"pods of a Service":         {service, service + typo, "passed"},
+		"typo in a new Service too": {"", service + typo, "failed"},
+		"typo":                      {"", typo, "failed"},
+		"PeerAuthentication":        {"", meshtest.Object("PeerAuthentication", "shop/pay", selector, "mtls: {mode: STRICT}"), "failed"},
+		"Telemetry":                 {"", meshtest.Object("Telemetry", "shop/pay", selector), "passed"},
+		"right selector":            {"", policy("pay"), "passed"},
+		"future workload":           {"", policy("ledger"), "passed"},
+		"beside a chart":            {chart, chart + typo, "passed"},
+		"standing typo":             {typo, typo + harmless, "passed"},
+		"renamed policy":            {typo, replaced(typo, "name: pay", "name: access"), "passed"},
+		"repair":                    {typo, policy("pay"), "passed"},
 	})
 	checkEdits(t, shop+payPods, "lost", map[string]editCase{"only lost": {"", typo, "passed"}})
 }
@@ -224,15 +241,18 @@ func TestExternalServerInMountedFile(t *testing.T) {
 	entry := meshtest.Object("ServiceEntry", "shop/db", "hosts: [db.example.net], resolution: DNS",
 		"ports: [{number: 5432, name: tcp, protocol: TCP}]")
 	checkEdits(t, client+closed, defaultConditions, map[string]editCase{
-		"blocked":         {local, external, "file-url-blocked"},
-		"ServiceEntry":    {local, external + entry, "passed"},
-		"public name":     {local, file("pay.example.net", 443), "passed"},
-		"UDP":             {local, file("statsd.example.net", 8125), "passed"},
-		"other namespace": {local, file("db.data", 5432), "passed"},
-		"listen address":  {local, file("0.0.0.0", 8080), "passed"},
-		"loopback":        {local, file("127.0.0.1", 5432), "passed"},
-		"standing":        {external, external + harmless, "passed"},
-		"repair":          {external, external + entry, "passed"},
+		"blocked":           {local, external, "file-url-blocked"},
+		"ServiceEntry":      {local, external + entry, "passed"},
+		"public name":       {local, file("pay.example.net", 443), "passed"},
+		"own name and port": {local, file("pay.example.net", 8080), "passed"},
+		"own name":          {local, file("pay.example.net", 5432), "file-url-blocked"},
+		"own port":          {local, file("api.example.net", 8080), "file-url-blocked"},
+		"UDP":               {local, file("statsd.example.net", 8125), "passed"},
+		"other namespace":   {local, file("db.data", 5432), "passed"},
+		"listen address":    {local, file("0.0.0.0", 8080), "passed"},
+		"loopback":          {local, file("127.0.0.1", 5432), "passed"},
+		"standing":          {external, external + harmless, "passed"},
+		"repair":            {external, external + entry, "passed"},
 	})
 	checkEdits(t, client, defaultConditions, map[string]editCase{"ALLOW_ANY": {local, external, "passed"}})
 	checkAcceptance(t, inProd(client+closed+local), inProd(client+closed+external), inProd(client+closed+file("db.example.org", 5432)))
@@ -253,6 +273,7 @@ func TestNewServiceMissesListedPorts(t *testing.T) {
 	const unknown = "undeclared-port"
 	checkEdits(t, shop+publicGateway, defaultConditions, map[string]editCase{
 		"wrong port":           {"", addition, unknown},
+		"copy of a Service":    {payPods + payService("stable", 80), addition + payService("stable", 80), "passed"},
 		"route exists":         {route, addition, unknown},
 		"behind a policy":      {"", addition + onlyPosts, unknown},
 		"helper without ports": {"", withHelper(payPods, ""), unknown},
