@@ -91,6 +91,52 @@ func TestRepairRemovesRouteOfDeletedCanary(t *testing.T) {
 	expectText(t, failedReport(t, routes+canary, routes+meshtest.Workload{Name: "data/stock-v3"}.String()), `!To keep`)
 }
 
+func TestRepairSendsNothingToIdleDestination(t *testing.T) {
+	routes := meshtest.Object("DestinationRule", "data/stock", "host: stock",
+		"subsets: [{name: v1, labels: {version: v1}}, {name: v2, labels: {version: v2}}]") +
+		meshtest.Object("VirtualService", "data/stock", "hosts: [stock], http: [{route: ["+
+			"{destination: {host: stock, subset: v1}, weight: 0}, {destination: {host: stock, subset: v2}, weight: 100}]}]") +
+		workerCalling("http://stock.data")
+	expectText(t, failedReport(t, routes+meshtest.Workload{Name: "data/stock-v2"}.String(), routes), `whose weight is 0`, `!To keep`)
+}
+
+func TestRepairKeepsDenialsOfRenamedAccount(t *testing.T) {
+	worker := workerCalling("http://stock.data")
+	renamed := strings.Replace(worker, "serviceAccountName: worker", "serviceAccountName: jobs", 1)
+	deny := func(rule string) string {
+		return stockPolicy(ruleFor("worker", "methods: [GET]")) +
+			meshtest.Object("AuthorizationPolicy", "data/no-admin", "action: DENY, rules: ["+rule+"]")
+	}
+	bySource := deny(ruleFor("worker", "paths: [/admin]"))
+	expectText(t, failedReport(t, bySource+worker, bySource+renamed),
+		`serviceAccounts of AuthorizationPolicy data/no-admin: - shop/jobs`, `serviceAccounts of AuthorizationPolicy data/stock: - shop/jobs`)
+	byCondition := deny("{to: [{operation: {paths: [/admin]}}], when: [{key: source.principal, values: [cluster.local/ns/shop/sa/worker]}]}")
+	expectText(t, failedReport(t, byCondition+worker, byCondition+renamed), `would also open other access`, `!To keep`)
+}
+
+func TestRepairAdmitsNoExcludedClient(t *testing.T) {
+	for exception, want := range map[string]string{
+		"notPrincipals: [cluster.local/ns/shop/sa/worker]": `a rule excludes shop/worker by name`,
+		"notNamespaces: ['sh*']":                           `a rule excludes shop/worker by name`,
+		"namespaces: [tools], notPrincipals: ['*/sa/web']": `To keep the change`,
+	} {
+		policy := stockPolicy("{from: [{source: {" + exception + "}}]}")
+		expectText(t, failedReport(t, policy, policy+workerCalling("http://stock.data")), want)
+	}
+}
+
+func TestRepairRestoresNoRetiredHost(t *testing.T) {
+	entry := meshtest.Object("ServiceEntry", "data/rates", "hosts: [rates.example.com], resolution: DNS",
+		"ports: [{number: 443, name: tls, protocol: TLS}]")
+	expectText(t, failedReport(t, entry, workerCalling("https://rates.example.com")), `the change itself removes`, `!To keep`)
+}
+
+func TestRepairStatesReachOfRootSidecar(t *testing.T) {
+	sidecar := meshtest.Object("Sidecar", "istio-system/default", "egress: [{hosts: [./*]}]")
+	expectText(t, failedReport(t, sidecar, sidecar+workerCalling("http://stock.data.svc.cluster.local")),
+		`edit to Sidecar istio-system/default.*in all namespaces`)
+}
+
 func TestBlockedConnectionNamesOwnPolicyFirst(t *testing.T) {
 	policy := func(name, selector, rule string) string {
 		return customResource("networking.k8s.io/v1", "NetworkPolicy", name,

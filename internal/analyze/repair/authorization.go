@@ -27,7 +27,7 @@ func principalOf(p *dataplane.Pod) string { return strings.TrimPrefix(p.Identity
 // accountOf returns a pod's service account as NAMESPACE/NAME.
 func accountOf(p *dataplane.Pod) string { return p.Namespace + "/" + path.Base(p.Identity()) }
 
-// allowClient admits the identity of a denied client. It never edits a DENY policy or a PeerAuthentication.
+// allowClient admits the identity of a denied client. It never weakens a DENY policy or a PeerAuthentication.
 func (at *site) allowClient() []step {
 	l, isKnown := at.link()
 	server := at.end.Last().Proxy
@@ -40,12 +40,15 @@ func (at *site) allowClient() []step {
 			return at.refuse("a " + policy.Spec.GetAction().String() + " policy matches the requests")
 		}
 	}
-	var policies []*authorizationPolicy
+	var enforced []*authorizationPolicy
 	for _, policy := range server.View.Policies.AuthorizationPolicies {
-		if policy.Spec.GetAction() == security.AuthorizationPolicy_ALLOW && !policy.IsDryRun() && cause.Selects(policy, server) {
-			policies = append(policies, policy)
+		if !policy.IsDryRun() && cause.Selects(policy, server) {
+			enforced = append(enforced, policy)
 		}
 	}
+	policies := slices.DeleteFunc(slices.Clone(enforced), func(p *authorizationPolicy) bool {
+		return p.Spec.GetAction() != security.AuthorizationPolicy_ALLOW
+	})
 	old, worked := at.earlierLink()
 	hasIdentity := func(p *dataplane.Pod) bool { return p.Identity() == l.from.Identity() }
 	switch {
@@ -60,22 +63,44 @@ func (at *site) allowClient() []step {
 	case !at.onlyVersionsOf(l.from, hasIdentity):
 		return at.refuse(nameOf(l.from) + " shares its service account, so a rule would also admit other workloads")
 	case worked:
-		return at.followRename(policies, l, old.from)
+		return at.followRename(enforced, l, old.from)
+	case excludes(policies, l):
+		return at.refuse("a rule excludes " + nameOf(l.from) + " by name")
 	}
 	return at.addClient(policies, l)
 }
 
+// excludes reports whether a rule for the port lists the client's identity or namespace as an exception.
+func excludes(policies []*authorizationPolicy, l link) bool {
+	return hasSource(policies, l, func(s *security.Source) bool {
+		return matchesAny(s.GetNotPrincipals(), principalOf(l.from)) || matchesAny(s.GetNotNamespaces(), l.from.Namespace) ||
+			slices.Contains(s.GetNotServiceAccounts(), accountOf(l.from))
+	})
+}
+
+// matchesAny applies the exact, prefix and suffix matches of a policy's string fields.
+func matchesAny(patterns []string, value string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool {
+		prefix, suffix, hasWildcard := strings.Cut(pattern, "*")
+		return pattern == value || hasWildcard && strings.HasPrefix(value, prefix) && strings.HasSuffix(value, suffix)
+	})
+}
+
 // hasRuleFor reports whether a rule for the port names the client, or admits any client that has a token.
 func hasRuleFor(policies []*authorizationPolicy, l link) bool {
-	admits := func(from *security.Rule_From) bool {
-		s := from.GetSource()
+	return hasSource(policies, l, func(s *security.Source) bool {
 		needsOnlyToken := len(s.GetRequestPrincipals()) > 0 && proto.Equal(s, &security.Source{RequestPrincipals: s.RequestPrincipals})
 		return needsOnlyToken || slices.Contains(s.GetPrincipals(), principalOf(l.from)) ||
 			slices.Contains(s.GetServiceAccounts(), accountOf(l.from))
-	}
+	})
+}
+
+// hasSource reports whether a rule for the port has a source that passes a test.
+func hasSource(policies []*authorizationPolicy, l link, passes func(*security.Source) bool) bool {
+	matches := func(from *security.Rule_From) bool { return passes(from.GetSource()) }
 	return slices.ContainsFunc(policies, func(p *authorizationPolicy) bool {
 		return slices.ContainsFunc(p.Spec.GetRules(), func(rule *security.Rule) bool {
-			return slices.ContainsFunc(rule.GetFrom(), admits) && ruleLike(rule, l) != nil
+			return slices.ContainsFunc(rule.GetFrom(), matches) && ruleLike(rule, l) != nil
 		})
 	})
 }
@@ -178,6 +203,7 @@ func ruleLike(existing *security.Rule, l link) *security.Rule {
 }
 
 // followRename gives a client's new identity the rules that name its old one. The old one stays, for the pods that still have it.
+// That includes DENY and CUSTOM rules, without which the new identity would have more access than the old one.
 func (at *site) followRename(policies []*authorizationPolicy, l link, old *dataplane.Pod) []step {
 	s := step{note: fmt.Sprintf("It gives service account %s the access of %s. After the rollout, remove the old name if no workload uses it.",
 		accountOf(l.from), accountOf(old))}
@@ -195,7 +221,8 @@ func (at *site) followRename(policies []*authorizationPolicy, l link, old *datap
 				copies = append(copies, &security.Rule{From: []*security.Rule_From{{Source: source}}, To: rule.GetTo(), When: rule.GetWhen()})
 			}
 		}
-		if len(edits) > 0 && !at.files.canEdit(policy.Ref()) {
+		isAllow := policy.Spec.GetAction() == security.AuthorizationPolicy_ALLOW
+		if len(edits) > 0 && isAllow && !at.files.canEdit(policy.Ref()) {
 			name := policy.Name + "-" + path.Base(l.from.Identity())
 			edits = []result.Fix{newPolicy(policy, policy.Namespace, name, policy.Spec.GetSelector().GetMatchLabels(), copies...)}
 		}

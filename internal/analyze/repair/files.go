@@ -34,20 +34,16 @@ func (f *Files) canEdit(ref result.Ref) bool { return f.isWritten(ref) && !f.IsS
 
 // isWritten reports whether a file has a resource as the mesh has it, without a template or a patch, and is rendered only once.
 func (f *Files) isWritten(ref result.Ref) bool {
-	key, text := inventory.KeyOf(ref), f.Read(ref.Source.File)
-	lines := strings.Split(text, "\n")
-	if ref.Source.Line == 0 || ref.Source.Line > len(lines) || isTemplate(ref.Source.File, text) {
+	key, written := inventory.KeyOf(ref), f.document(ref.Source)
+	if written == nil {
 		return false
 	}
-	document, _, _ := strings.Cut(strings.Join(lines[ref.Source.Line-1:], "\n"), "\n---")
-	var written unstructured.Unstructured
-	err := yaml.Unmarshal([]byte(document), &written.Object)
 	if written.GetNamespace() == "" {
 		written.SetNamespace(ref.Namespace)
 	}
 	isExport := written.GetResourceVersion() != ""
 	isCopy := func(m *snapshot.Meta) bool { return m.Source == ref.Source && m.Kind == ref.Kind && m.Key() != key }
-	if err != nil || written.GetName() != ref.Name || written.GetNamespace() != ref.Namespace || isExport || len(f.find(isCopy)) > 0 {
+	if written.GetName() != ref.Name || written.GetNamespace() != ref.Namespace || isExport || len(f.find(isCopy)) > 0 {
 		return false
 	}
 	if f.Mesh.SpecOf(key) == nil { // a workload, which only gets neighbors
@@ -60,6 +56,32 @@ func (f *Files) isWritten(ref result.Ref) bool {
 	}
 	sameSpec := flow(plain.SpecOf(key)) == flow(f.Mesh.SpecOf(key))
 	return sameSpec && valuesOf(plain, key).Equal(valuesOf(f.Mesh, key))
+}
+
+// document returns the manifest that starts at a source, or nil if that is no plain YAML.
+func (f *Files) document(source result.Source) *unstructured.Unstructured {
+	text := f.Read(source.File)
+	lines := strings.Split(text, "\n")
+	if source.Line == 0 || source.Line > len(lines) || isTemplate(source.File, text) {
+		return nil
+	}
+	document, _, _ := strings.Cut(strings.Join(lines[source.Line-1:], "\n"), "\n---")
+	var written unstructured.Unstructured
+	if err := yaml.Unmarshal([]byte(document), &written.Object); err != nil {
+		return nil
+	}
+	return &written
+}
+
+// labelsPolicies reports whether rendering adds labels to a NetworkPolicy of a namespace.
+func (f *Files) labelsPolicies(namespace string) bool {
+	return slices.ContainsFunc(f.Mesh.NetworkPolicies, func(p snapshot.NetworkPolicy) bool {
+		if p.Namespace != namespace || len(p.Labels) == 0 {
+			return false
+		}
+		written := f.document(p.Source)
+		return written != nil && len(written.GetLabels()) < len(p.Labels)
+	})
 }
 
 // isTemplate reports a template of a Helm chart, which can serve releases that are not in the input.

@@ -25,7 +25,8 @@ func (at *site) isAcceptable(fixes []result.Fix, edited *snapshot.Snapshot) bool
 		key := inventory.KeyOf(fix.Object)
 		existing := generated.FindMeta(at.mesh(), key)
 		isAssumed := existing != nil && (existing.Placeholder() || existing.Provenance != nil)
-		if isAssumed || fix.Object.Cluster != "" || credential.HasMask(fix.YAML) || snapshot.HasVariable(fix.YAML) {
+		isNameTaken := existing != nil && fix.Field == ""
+		if isAssumed || isNameTaken || fix.Object.Cluster != "" || credential.HasMask(fix.YAML) || snapshot.HasVariable(fix.YAML) {
 			return false
 		}
 		before, changed, repaired := valuesOf(at.base, key), valuesOf(at.files.Mesh, key), valuesOf(edited, key)

@@ -2,6 +2,7 @@ package repair
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -44,20 +45,35 @@ func (at *site) allowConnection() []step {
 	case selector == nil || peerSelector == nil:
 		return at.refuse("no labels select only " + nameOf(l.from) + " and " + nameOf(l.to))
 	}
-	source := fields{"podSelector": fields{"matchLabels": peerSelector}}
+	podSelector := matchLabels
+	if at.files.labelsPolicies(isolated.Namespace) {
+		podSelector = matchExpressions
+	}
+	source := fields{"podSelector": podSelector(peerSelector)}
 	if peer.Namespace != isolated.Namespace {
 		source["namespaceSelector"] = fields{"matchLabels": fields{corev1.LabelMetadataName: peer.Namespace}}
 	}
 	rule, list := listOf(fields{side: []fields{source}, "ports": []fields{{"port": l.port}}}), strings.ToLower(direction)
 	object := result.Ref{Kind: "NetworkPolicy", Namespace: isolated.Namespace, Name: l.name() + "-" + list, Source: block.Policies[0].Source}
 	fix := newResource("networking.k8s.io/v1", object,
-		"podSelector: "+flow(fields{"matchLabels": selector}), "policyTypes: ["+direction+"]", list+":", rule)
+		"podSelector: "+flow(podSelector(selector)), "policyTypes: ["+direction+"]", list+":", rule)
 	if i := slices.IndexFunc(own, func(p *snapshot.NetworkPolicy) bool { return at.files.canEdit(p.Ref()) }); i >= 0 {
 		fix = result.Fix{Object: own[i].Ref(), Field: "spec." + list, YAML: rule}
 	}
 	s := at.opening(l)
 	s.fixes = []result.Fix{fix}
 	return []step{s}
+}
+
+func matchLabels(labels map[string]string) fields { return fields{"matchLabels": labels} }
+
+// matchExpressions returns a selector that Kustomize leaves alone. It adds common labels to the matchLabels of every podSelector.
+func matchExpressions(labels map[string]string) fields {
+	var expressions []fields
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		expressions = append(expressions, fields{"key": key, "operator": "In", "values": []string{labels[key]}})
+	}
+	return fields{"matchExpressions": expressions}
 }
 
 // followNetworkPort adds a server's new target port to the ingress rules that list its old one.

@@ -210,7 +210,9 @@ func fixesOf(steps []step) (fixes []result.Fix) {
 func (s *search) proposal(needs []Need) Proposal {
 	p := Proposal{Fixes: merged(fixesOf(s.steps)), opens: openedIn(s.diff)}
 	for _, need := range needs {
-		p.opens.Insert(access{need.client, need.Host, need.Call.Port})
+		if need.Fate == result.CallUnreachable { // a request that worked before needs no new access
+			p.opens.Insert(access{need.client, need.Host, need.Call.Port})
+		}
 	}
 	for _, taken := range s.steps {
 		p.opens.Insert(taken.opens...)

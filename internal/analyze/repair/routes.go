@@ -29,6 +29,9 @@ func (at *site) companions() (steps []step) {
 		if fix.Object.Kind == "Service" || fix.Object.Kind == "ServiceEntry" {
 			s.note = fmt.Sprintf("It exports %s %s/%s to namespace %s.", fix.Object.Kind, fix.Object.Namespace, fix.Object.Name, proxy.Namespace)
 		}
+		if fix.Object.Kind == "Sidecar" && fix.Object.Namespace == proxy.View.RootNamespace {
+			s.note = "The import applies to every workload that has no other Sidecar, in all namespaces."
+		}
 		isImportForOthers := slices.ContainsFunc(at.need.MissingImports, func(f result.Fix) bool { return f.Object == fix.Object })
 		completesRoute := fix.Object.Kind == "DestinationRule" || fix.Object.Kind == "ReferenceGrant"
 		isReal := !at.client.Placeholder() && !proxy.Pod.Placeholder()
@@ -79,7 +82,7 @@ func (at *site) registerHost() []step {
 	if slices.ContainsFunc(at.need.Why, func(c result.Cause) bool { return c.Word == result.CauseSimilarName }) {
 		return nil
 	}
-	if at.need.Fate != result.CallUnreachable || at.before() != nil {
+	if at.need.Fate != result.CallUnreachable || at.before() != nil || at.removesEntryFor(host) {
 		return at.refuse(removesAccess)
 	}
 	object := result.Ref{Kind: "ServiceEntry", Namespace: at.client.Namespace, Name: strings.ReplaceAll(host, ".", "-")}
@@ -87,6 +90,16 @@ func (at *site) registerHost() []step {
 	fix := newResource("networking.istio.io/v1", object, "hosts: "+flow([]string{host}), `exportTo: ["."]`, "resolution: DNS",
 		fmt.Sprintf("ports: [{number: %d, name: %s, protocol: %s}]", port, strings.ToLower(protocol), protocol))
 	return []step{{fixes: []result.Fix{fix}, note: fmt.Sprintf("It lets namespace %s reach %s on port %d.", at.client.Namespace, host, port)}}
+}
+
+// removesEntryFor reports whether the change removes a host from the mesh, even if this client did not use it before.
+func (at *site) removesEntryFor(host string) bool {
+	declares := func(snap *snapshot.Snapshot) bool {
+		return slices.ContainsFunc(snap.ServiceEntries, func(entry snapshot.ServiceEntry) bool {
+			return slices.Contains(entry.Spec.GetHosts(), host)
+		})
+	}
+	return declares(at.base) && !declares(at.files.Mesh)
 }
 
 // dropCanary stops routing to a destination whose workload the change deletes, and does not replace.
@@ -161,6 +174,12 @@ func routeFields(route result.Ref) (rules, destinations string) {
 	return "rules", "backendRefs"
 }
 
+// getsTraffic reports whether one of several destinations has a weight. The default is 0 in a VirtualService, and 1 in the Gateway API.
+func getsTraffic(kind string, destination any) bool {
+	weight, isSet := destination.(fields)["weight"].(float64)
+	return weight > 0 || !isSet && kind != "VirtualService"
+}
+
 func listAt(mapping any, key string) []any {
 	parent, _ := mapping.(fields)
 	list, _ := parent[key].([]any)
@@ -187,6 +206,10 @@ func (at *site) withoutDestinations(key snapshot.Key, retired []any, isSubset bo
 		keptRules = append(keptRules, rule)
 		if len(kept) == 0 || len(kept) == len(all) {
 			continue
+		}
+		if !slices.ContainsFunc(kept, func(to any) bool { return getsTraffic(meta.Kind, to) }) {
+			at.refuse("it would move all requests to a destination whose weight is 0")
+			return nil
 		}
 		if len(kept) == 1 {
 			delete(kept[0].(fields), "weight")

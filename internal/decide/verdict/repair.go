@@ -78,14 +78,19 @@ func (r runner) addRepairs(ctx context.Context, checks []*Check) error {
 		c.repair.Proposal = repair.Refused("the edit does not work in every environment that reads its file")
 	}
 	for _, c := range all.failed {
+		shared, readers := sets.New[string](), sets.New(c.name)
 		for _, fix := range c.repair.Fixes {
 			if c.repair.isAlone && fix.Field == "" && fix.Object.Source.File == "" {
 				c.repair.AddNote("Put new resources in a file that only environment " + c.name + " reads.")
 			}
 			if others := all.otherReaders(ctx, c, fix.Object.Source.File); len(others) > 0 {
-				names := strings.Join(sets.List(sets.New(others...).Insert(c.name)), ", ")
-				c.repair.AddNote("Environments " + names + " share " + fix.Object.Source.File + ", and the edit was verified in each.")
+				shared.Insert(fix.Object.Source.File)
+				readers.Insert(others...)
 			}
+		}
+		if shared.Len() > 0 {
+			names, files := strings.Join(sets.List(readers), ", "), strings.Join(sets.List(shared), " and ")
+			c.repair.AddNote("Environments " + names + " share " + files + ", and the edit was verified in each.")
 		}
 		c.Report.Repair, c.Report.RepairNotes = c.repair.Fixes, c.repair.Notes
 		c.repair = nil
@@ -224,7 +229,7 @@ func (all *repairs) verify(ctx context.Context, c *Check) (refusal string) {
 	case job.options.resultOf(again) != result.GatePassed:
 		return stillFails
 	case !job.OpensOnlyNeeded(again):
-		return "the edit that fixes these requests would also admit others"
+		return "the edit that fixes these requests would also open other access"
 	}
 	return ""
 }
