@@ -33,12 +33,11 @@ func (r runner) check(ctx context.Context, name string, part settings.Part, skip
 	if c.state != invalid && c.state != unread {
 		return c
 	}
-	r.plan = r.plan.WithHeadSettings(name, c.err)
-	if r.plan == nil {
-		return c
-	}
-	if repaired := r.checkOnce(ctx, name, part, false); repaired.err == nil {
-		return repaired
+	for _, plan := range r.plan.WithHeadSettings(name, c.err) {
+		r.plan = plan
+		if repaired := r.checkOnce(ctx, name, part, false); repaired.err == nil {
+			return repaired
+		}
 	}
 	return c
 }

@@ -77,7 +77,7 @@ func summarize(outcome *Outcome, err error) string {
 	var results []string
 	for _, c := range outcome.Checks {
 		text := string(c.Report.Result)
-		if c.Report.Unchanged {
+		if c.Report.Unchanged && c.Report.Result == result.GatePassed {
 			text = "unchanged"
 		}
 		results = append(results, strings.TrimSpace(c.Report.Environment+" "+text))
@@ -225,7 +225,7 @@ func TestDroppedEnvironmentKeepsItsName(t *testing.T) {
 	if got := outcome.Sources()[1].Environment; got != "staging" {
 		t.Errorf("the header names environment %q, want staging", got)
 	}
-	if got := outcome.Checks[1].Report.Reasons; len(got) != 1 || !got[0].Decides || got[0].Acceptable {
-		t.Errorf("got %+v, want one deciding reason that cannot be accepted", got)
+	if got := outcome.Checks[1].Report.Reasons; len(got) != 1 || !got[0].Decides || !got[0].Acceptable {
+		t.Errorf("got %+v, want one deciding reason that can be accepted", got)
 	}
 }

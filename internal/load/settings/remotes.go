@@ -64,7 +64,7 @@ func (f File) Remotes() []input.Remote {
 // Listing the clusters of an existing mesh for the first time is not a change.
 func (c *comparison) setRemotes(sides *input.Sides) {
 	base, head := c.Base.Remotes(), c.Head.Remotes()
-	if c.Base.values["remote"] == nil || c.repair != nil || slices.Equal(base, head) {
+	if c.Base.values["remote"] == nil || c.repair.replacesMesh() || slices.Equal(base, head) {
 		sides.Remotes = head
 	} else {
 		sides.BaseRemotes, sides.HeadRemotes = slices.Concat(base, sides.BaseRemotes), slices.Concat(head, sides.HeadRemotes)

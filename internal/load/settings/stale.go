@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bmatcuk/doublestar/v4"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/load/git/gitignore"
@@ -83,10 +85,10 @@ func (c *comparison) lacks(v *Version, settingsFile, written string) bool {
 		}
 	}
 	_, err := fs.Stat(tree, name)
-	if !errors.Is(err, fs.ErrNotExist) || !fs.ValidPath(name) || path.IsAbs(written) {
+	if !errors.Is(err, fs.ErrNotExist) || !fs.ValidPath(name) || path.IsAbs(written) || strings.Contains(written, "://") {
 		return false
 	}
-	matches, err := fs.Glob(tree, name)
+	matches, err := doublestar.Glob(tree, name) // reading reports "**" and braces, which must not pass for a deleted path
 	return err == nil && len(matches) == 0 && !gitignore.Matches(tree, name+"/")
 }
 
