@@ -55,7 +55,8 @@ func (c *comparison) reportUnanalyzed(ctx context.Context, base, head *Mesh) {
 	c.describePreview(change)
 	dropUndeployedTemplates(change, base, head)
 	change.HasSiblings = c.Rendering.HasSiblings
-	change.UsesNamespace = namespacesOf(head.Snapshot, c.baseRead, c.headRead, c.overlaid)
+	change.UsesNamespace = namespacesOf(head.Snapshot, c.Traffic, c.baseRead, c.headRead, c.overlaid)
+	change.HasApplications = applicationsOf(head.Snapshot)
 	if base.tree != nil && head.tree != nil && c.Rendering.Trial.Assumes == render.SameInput {
 		change.Files = c.repo.Changed(ctx, c.baseRead.revision, c.headRead.revision)
 		change.Trees = [2]fs.FS{base.tree, head.tree}

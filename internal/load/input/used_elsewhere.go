@@ -1,6 +1,7 @@
 package input
 
 import (
+	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/load/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
@@ -57,12 +59,13 @@ func usesOf(mesh *snapshot.Snapshot, manifests *render.Summary) func(source.ID) 
 }
 
 // namespacesOf returns the value of render.Change.UsesNamespace. readings are the manifests of the mesh.
-func namespacesOf(mesh *snapshot.Snapshot, readings ...*reading) func(string) bool {
+func namespacesOf(mesh *snapshot.Snapshot, seen *traffic.Seen, readings ...*reading) func(string) bool {
 	used := sync.OnceValue(func() map[string]bool {
 		readings = slices.DeleteFunc(readings, func(r *reading) bool { return r == nil })
 		names := namesInMeshResources(manifestsOf(readings))
-		for _, name := range []string{"istio-system", metav1.NamespaceSystem} { // every proxy needs istiod and DNS
-			names[name] = true
+		names[metav1.NamespaceSystem] = true // every proxy needs DNS
+		for _, label := range dnsLabel.FindAllString(strings.Join(peersOf(mesh, seen), " "), -1) {
+			names[label] = true
 		}
 		for i := range mesh.Namespaces {
 			names[mesh.Namespaces[i].Name] = true
@@ -79,7 +82,37 @@ func namespacesOf(mesh *snapshot.Snapshot, readings ...*reading) func(string) bo
 	}
 	return func(name string) bool {
 		hasGuess := func(files *load.Result) bool { return slices.ContainsFunc(files.Objects, isGuessed) }
-		return used()[name] || len(validation.IsDNS1123Label(name)) > 0 || slices.ContainsFunc(manifestsOf(readings), hasGuess)
+		mayRunIstio := strings.Contains(name, "istio") // manifests do not name the namespace of istiod, or of a Gateway's pods
+		return used()[name] || mayRunIstio || len(validation.IsDNS1123Label(name)) > 0 || slices.ContainsFunc(manifestsOf(readings), hasGuess)
+	}
+}
+
+// peersOf returns the hosts and namespaces that ExternalName Services, NetworkPolicies and traffic data name.
+func peersOf(mesh *snapshot.Snapshot, seen *traffic.Seen) (names []string) {
+	for i := range mesh.Services {
+		names = append(names, mesh.Services[i].Spec.ExternalName)
+	}
+	for i := range mesh.NetworkPolicies {
+		var spec any
+		text, _ := json.Marshal(mesh.NetworkPolicies[i].Spec) // it was decoded from JSON
+		_ = json.Unmarshal(text, &spec)
+		names = append(names, render.PeerNamespaces(spec)...)
+	}
+	if seen != nil {
+		for _, r := range seen.Records() {
+			names = append(names, r.Namespace, r.Host)
+		}
+	}
+	return names
+}
+
+// applicationsOf returns the value of render.Change.HasApplications.
+func applicationsOf(mesh *snapshot.Snapshot) func(string) bool {
+	return func(namespace string) bool {
+		return slices.ContainsFunc(mesh.Pods, func(pod snapshot.Pod) bool {
+			isIstio := pod.Labels["istio"] != "" || pod.Labels[gatewayv1.GatewayNameLabelKey] != ""
+			return pod.Namespace == namespace && !isIstio && !pod.Placeholder()
+		})
 	}
 }
 

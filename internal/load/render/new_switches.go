@@ -3,6 +3,8 @@ package render
 import (
 	"fmt"
 	"maps"
+	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"text/template"
@@ -122,23 +124,13 @@ func (s newSwitches) defaultOf(path []string) (content any, isNew bool) {
 	others := slices.Concat(valuesBelow(value{}, before.Values.Merged), valuesBelow(value{}, after.Values.Merged))
 	files := filesBelow(before.location)
 	for _, e := range s.change.edits() {
-		if !loadedFromChart.MatchString(e.after.From(after.location)) && !documentation.MatchString(e.after.Base()) {
+		isDescription := documentation.MatchString(e.after.Base()) || e.after.Base() == "values.schema.json"
+		if !loadedFromChart.MatchString(e.after.From(after.location)) && !isDescription {
 			files = append(files, e.after)
 		}
 	}
 	for _, file := range files {
 		others = append(others, valuesInFile(file)...)
-	}
-	name := strings.Join(path, ".")
-	sets := func(v value) bool { // a release has its values below other keys, and a script in a flag
-		hasPath := strings.Contains("."+strings.Join(v.Path, ".")+".", "."+name+".")
-		return hasPath && v.Content != false || strings.Contains(fmt.Sprint(v.Content), name+"=")
-	}
-	hadDefault := slices.ContainsFunc(valuesInFile(before.location.Join("values.yaml")), func(v value) bool {
-		return len(v.Path) > 0 && (&valuePaths{v.Path}).overlap(path)
-	})
-	if path[0] == "global" || known.overlap(path) || hadDefault || slices.ContainsFunc(others, sets) {
-		return nil, false
 	}
 	var defaults helm.Values
 	_ = defaults.MergeFile(after.location.Join("values.yaml")) // a chart does not need defaults
@@ -146,6 +138,21 @@ func (s newSwitches) defaultOf(path []string) (content any, isNew bool) {
 	for _, key := range path {
 		fields, _ := content.(map[string]any)
 		content = fields[key]
+	}
+	name := strings.Join(path, ".")
+	quoted := regexp.QuoteMeta(name)
+	// This matches --set, Terraform's "set" block, and a printed list of Argo CD parameters.
+	assignment := regexp.MustCompile(quoted + `=|name\s*=\s*"` + quoted + `"|name:` + quoted + ` value:`)
+	sets := func(v value) bool { // a release has its values below other keys
+		hasPath := strings.Contains("."+strings.Join(v.Path, ".")+".", "."+name+".")
+		keepsDefault := reflect.DeepEqual(v.Content, content) || v.Content == false && !isTrue(content)
+		return hasPath && !keepsDefault || assignment.MatchString(fmt.Sprint(v.Content))
+	}
+	hadDefault := slices.ContainsFunc(valuesInFile(before.location.Join("values.yaml")), func(v value) bool {
+		return len(v.Path) > 0 && (&valuePaths{v.Path}).overlap(path)
+	})
+	if path[0] == "global" || known.overlap(path) || hadDefault || slices.ContainsFunc(others, sets) {
+		return nil, false
 	}
 	return content, true
 }

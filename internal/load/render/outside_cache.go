@@ -17,7 +17,7 @@ type outsideCache struct {
 	workloads    []document               // see repositoryWorkloads
 	gateways     map[source.ID][]document // see gatewayResources
 	moved        claims                   // see mayBeMovedToUsedNamespace
-	istiod       []byte                   // see editedIstiod
+	istiod       *istiodEdit              // see editedIstiod
 }
 
 type byPath[V any] map[string]V

@@ -19,7 +19,7 @@ func (c *Change) reaches(doc document, e fileEdit) bool {
 	case doc.role != trafficRule:
 		return c.Uses(doc.id)
 	case doc.isNetworkPolicy():
-		return doc.id.Namespace == "" || c.UsesNamespace(doc.id.Namespace) || c.mayBeMovedToUsedNamespace(e)
+		return doc.id.Namespace == "" || c.UsesNamespace(doc.id.Namespace) || c.namesApplications(doc) || c.mayBeMovedToUsedNamespace(e)
 	}
 	return !c.belongsToOtherController(doc)
 }
@@ -28,6 +28,34 @@ func (c *Change) reaches(doc document, e fileEdit) bool {
 func (d document) isNetworkPolicy() bool {
 	isCNIPolicy, isClusterScoped := snapshot.CNIPolicyKind(d.id.Kind + "." + d.id.Group)
 	return d.form != asTemplate && !isClusterScoped && (isCNIPolicy || d.id.Kind == "NetworkPolicy")
+}
+
+// namesApplications reports whether a policy has a rule for the environment's applications, which shows that they exchange requests.
+// Most policies have a rule for DNS, istiod or a gateway, so those do not count.
+func (c *Change) namesApplications(policy document) bool {
+	spec, _ := decodeSpec[any](policy.manifest) // an invalid policy names no peer
+	return slices.ContainsFunc(PeerNamespaces(*spec), func(name string) bool {
+		return name != "kube-system" && name != "istio-system" && c.HasApplications(name)
+	})
+}
+
+// PeerNamespaces returns the words in the namespace selectors of a decoded NetworkPolicy, or of a Cilium or Calico policy.
+func PeerNamespaces(content any) (words []string) {
+	switch content := content.(type) {
+	case map[string]any:
+		for key, child := range content {
+			if key == "namespaceSelector" || strings.HasSuffix(key, "io.kubernetes.pod.namespace") {
+				words = append(words, wordsOf(child)...)
+			} else {
+				words = append(words, PeerNamespaces(child)...)
+			}
+		}
+	case []any:
+		for _, item := range content {
+			words = append(words, PeerNamespaces(item)...)
+		}
+	}
+	return words
 }
 
 // mayBeMovedToUsedNamespace reports whether a kustomization or Flux replaces the namespaces in a file with one that the environment uses.

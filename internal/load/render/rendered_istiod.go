@@ -3,8 +3,11 @@ package render
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
+	"maps"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
@@ -16,59 +19,100 @@ func (d document) isIstiodSource() bool {
 }
 
 // verbatimKeys enclose the installation settings whose values appear unchanged in the generated manifests.
-var verbatimKeys = []string{"meshConfig", "env", "revision", "tag"}
+var verbatimKeys = []string{"meshConfig", "env", "revision", "tag", "ingressGateways", "egressGateways"}
 
 var (
 	jsonKey     = regexp.MustCompile(`"[^"]*":`)
 	settingWord = regexp.MustCompile(`[\w.-]+`)
+	valueLine   = regexp.MustCompile(`\n\s*value:`) // of an environment variable
 )
 
-// isRenderedInto reports whether istiod's manifests in the environment were generated again after an edit of their source:
-// the change also edits them, and they have the new settings.
-func (c *Change) isRenderedInto(e fileEdit) bool {
-	rendered := c.editedIstiod()
-	isMissing := func(word string) bool { return !bytes.Contains(rendered, []byte(word)) }
-	for _, v := range effect.Unmatched(valuesInFile(e.after), valuesInFile(e.before), value.identity) {
-		if !slices.ContainsFunc(v.Path, func(key string) bool { return slices.Contains(verbatimKeys, key) }) {
+// wordsOf returns the words in the values of decoded YAML.
+func wordsOf(content any) []string {
+	text, _ := json.Marshal(content) // it was decoded from YAML
+	return settingWord.FindAllString(string(jsonKey.ReplaceAll(text, nil)), -1)
+}
+
+// verbatimTerms returns, by setting, the terms that generated manifests have. A term is a word, or a switch followed by its value.
+func verbatimTerms(file source.Path) map[string][]string {
+	terms := map[string][]string{}
+	for _, v := range valuesInFile(file) {
+		if v.Content == nil || !slices.ContainsFunc(v.Path, func(key string) bool { return slices.Contains(verbatimKeys, key) }) {
 			continue
 		}
-		content, _ := json.Marshal(v.Content) // it was decoded from YAML
-		words := settingWord.FindAllString(string(jsonKey.ReplaceAll(content, nil)), -1)
-		if _, isSwitch := v.Content.(bool); isSwitch {
-			words = v.Path[len(v.Path)-1:]
+		name := strings.Join(v.Path, ".")
+		terms[name] = slices.DeleteFunc(wordsOf(v.Content), func(word string) bool { return word == "true" || word == "false" })
+		if isOn, isSwitch := v.Content.(bool); isSwitch {
+			terms[name] = []string{fmt.Sprint(v.Path[len(v.Path)-1], " ", isOn)}
 		}
-		if v.Content != nil && slices.ContainsFunc(words, isMissing) {
+	}
+	return terms
+}
+
+// hasTerms reports whether each term is within one line.
+func hasTerms(lines, terms []string) bool {
+	return !slices.ContainsFunc(terms, func(term string) bool {
+		first, second, _ := strings.Cut(term, " ")
+		return !slices.ContainsFunc(lines, func(line string) bool { return strings.Contains(line, first) && strings.Contains(line, second) })
+	})
+}
+
+// isRenderedInto reports whether istiod's manifests in the environment were generated again after an edit of their source:
+// the change also edits them, they have the new settings, and they lose the removed ones.
+func (c *Change) isRenderedInto(e fileEdit) bool {
+	rendered := c.editedIstiod()
+	before, after := verbatimTerms(e.before), verbatimTerms(e.after)
+	kept := slices.Concat(slices.Collect(maps.Values(after))...)
+	for name, terms := range after {
+		if added := effect.Unmatched(terms, before[name], strings.Clone); len(added) > 0 {
+			if !hasTerms(rendered.lines, added) {
+				return false
+			}
+			delete(before, name) // the manifests might have had another old value
+		}
+	}
+	for _, terms := range before {
+		if !hasTerms(rendered.removed, effect.Unmatched(terms, kept, strings.Clone)) {
 			return false
 		}
 	}
-	return len(rendered) > 0
+	return rendered.changesIstiod
 }
 
-// editedIstiod returns the text of the environment's changed files, if one of them has a new version of istiod's manifests.
-func (c *Change) editedIstiod() []byte {
-	if c.outside.istiod != nil || !c.HasIstiod {
+// istiodEdit has the lines of an environment's changed files.
+type istiodEdit struct {
+	lines, removed []string
+	changesIstiod  bool // one file has a new version of istiod's manifests
+}
+
+func (c *Change) editedIstiod() *istiodEdit {
+	if c.outside.istiod != nil {
 		return c.outside.istiod
 	}
-	c.outside.istiod = []byte{}
-	var all []byte
-	isEdited := false
+	edit := &istiodEdit{}
+	c.outside.istiod = edit
+	if !c.HasIstiod {
+		return edit
+	}
+	linesOf := func(text []byte) []string {
+		return strings.Split(valueLine.ReplaceAllString(string(text), " value:"), "\n")
+	}
 	for _, e := range c.edits() {
-		if !IsManifestName(e.after.Base()) || !c.Head.analyzes(e.after) {
+		if !IsManifestName(e.after.Base()) || !c.Head.analyzes(e.after) && !c.Base.analyzes(e.before) {
 			continue
 		}
 		before, _ := e.before.Read() // loading reports an unreadable file
 		after, _ := e.after.Read()
-		all = append(all, after...)
-		isEdited = isEdited || slices.ContainsFunc(source.Split("", after), func(doc source.Document) bool {
+		lines := linesOf(after)
+		edit.lines = append(edit.lines, lines...)
+		edit.removed = append(edit.removed, effect.Unmatched(linesOf(before), lines, strings.TrimSpace)...)
+		edit.changesIstiod = edit.changesIstiod || slices.ContainsFunc(source.Split("", after), func(doc source.Document) bool {
 			return isRenderedIstiod(doc) && !slices.ContainsFunc(source.Split("", before), func(old source.Document) bool {
 				return bytes.Equal(old.Text, doc.Text)
 			})
 		})
 	}
-	if isEdited {
-		c.outside.istiod = all
-	}
-	return c.outside.istiod
+	return edit
 }
 
 func isRenderedIstiod(doc source.Document) bool {
