@@ -135,7 +135,23 @@ func (v *diffView) exampleNotes(it *item) []textui.Note {
 	if first.Fate == result.CallWorks {
 		outcome = textui.Note{Label: "before", Text: withFlagName(first.Before.Text) + " for the requests that are now allowed"}
 	}
-	return slices.Concat(knownClientNotes(it.calls, namedClients), []textui.Note{outcome}, v.explanationNotes(first))
+	return slices.Concat(knownClientNotes(it.calls, namedClients), []textui.Note{outcome}, v.explanationNotes(first), otherRootCauses(it))
+}
+
+// otherRootCauses has one note for each kind of root cause that the item's first request lacks, because each needs its own fix.
+func otherRootCauses(it *item) (notes []textui.Note) {
+	isStated := map[string]bool{}
+	for position, c := range it.calls {
+		i := slices.IndexFunc(c.Why, isRootCause)
+		if i < 0 || !hasDetail(c) || isStated[c.Why[i].Word] {
+			continue
+		}
+		isStated[c.Why[i].Word] = true
+		if position > 0 {
+			notes = append(notes, textui.Note{Label: detailLabel, Text: causeText(c.Why[i])})
+		}
+	}
+	return notes
 }
 
 // title names the destinations. If there are several, or if short is set, it uses their short names.
