@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 	"github.com/mesh-audit/mesh-audit/internal/load/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/model/proxyless"
 	"github.com/mesh-audit/mesh-audit/internal/resource/unseen"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
@@ -84,7 +85,17 @@ func (c *classifier) applyEvidence(v *verdict) []*verdict {
 
 // isDeclaredLoss reports new passthrough traffic that loses mutual TLS or a route, and whose host one of its clients names.
 func (c *classifier) isDeclaredLoss(v *verdict) bool {
-	return v.category == passthrough && !c.witnesses.Declared(v.request(), v.Clients).Empty() && v.request().UsesMTLSOrRoute()
+	if v.category != passthrough {
+		return false
+	}
+	for id := range c.witnesses.Declared(v.request(), v.Clients).All {
+		pod := c.Clients[id].Pods[reach.Head]
+		isProxyless := pod != nil && proxyless.Is(pod.Pod) // such a client has no passthrough, and coverage reports it
+		if !isProxyless {
+			return v.request().UsesMTLSOrRoute()
+		}
+	}
+	return false
 }
 
 // divideBypass makes a bypass of an egress gateway a potential failure for the clients that do not send the request.
