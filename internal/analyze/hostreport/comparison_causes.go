@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -126,12 +125,14 @@ func (c *comparison) whyHostDiffers(host string) (causes []result.Cause) {
 	return causes
 }
 
-func withoutDomains(m proto.Message) proto.Message {
-	virtualHost, isVirtualHost := proto.Clone(m).(*routev3.VirtualHost)
-	if isVirtualHost {
-		virtualHost.Domains = nil
+// withoutDomains copies a virtual host, which can be nil.
+func withoutDomains(virtualHost proto.Message) proto.Message {
+	if virtualHost == nil {
+		return nil
 	}
-	return virtualHost
+	copied := proto.Clone(virtualHost).ProtoReflect()
+	copied.Clear(copied.Descriptor().Fields().ByName("domains"))
+	return copied.Interface()
 }
 
 // services returns the Service or ServiceEntry that the proxy uses for a host, if several define it.
