@@ -315,7 +315,7 @@ func TestRouteInGitHubWorkflow(t *testing.T) {
 	workflow := "on: push\njobs:\n  deploy:\n    steps:\n    - uses: actions/checkout@v5\n    - run: |\n" +
 		"        kubectl apply -f - <<EOF\n        " + strings.ReplaceAll(route, "\n", "\n        ") + "EOF\n"
 	withPort := func(text, port string) string { return replaced(text, "number: 80", "number: "+port) }
-	inKind := replaced(workflow, "actions/checkout@v5", "engineerd/setup-kind@v0")
+	inKind := replaced(workflow, "actions/checkout@v5", "engineerd/setup-kind@v0") //nolint:misspell // the owner of that action
 	for name, c := range map[string]struct{ path, base, head, want string }{
 		"edited route":    {path, workflow, withPort(workflow, "81"), "prod incomplete"},
 		"deleted file":    {path, workflow, "", "prod incomplete"},

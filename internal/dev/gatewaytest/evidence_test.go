@@ -106,7 +106,7 @@ func TestMisspelledGatewayIdentity(t *testing.T) {
 	checkCases(t, []testCase{
 		{"corrected account", named("edge/sa/ingres"), named("edge/sa/ingress"), incomplete, "spelling"},
 		{"corrected namespace", named("egde/sa/front"), named("edge/sa/front"), incomplete, "spelling"},
-		{"corrected exportTo", exported("web", "istio-sytem"), exported("web", "istio-system"), incomplete, "spelling"},
+		{"corrected exportTo", exported("web", "istio-systm"), exported("web", "istio-system"), incomplete, "spelling"},
 		{"removed hyphen", named("edge/sa/ingress-gateway"), named("edge/sa/ingressgateway"), incomplete, "Cause: AuthorizationPolicy"},
 		{"either spelling", named("outer/sa/frontdoor"), named("outer/sa/frontdor"), incomplete, "spelling"},
 		{"misspelled account", named("edge/sa/public-ingress"), named("edge/sa/public-ingres"), fails, "web.example.com"},
