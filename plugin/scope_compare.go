@@ -39,7 +39,8 @@ func (f *scopeFlags) compareProxies(ctx context.Context, g *global, names []stri
 	reporter := hostreport.New(computed)
 	host, isKnown := "", true
 	if o.host != "" {
-		host, isKnown = reporter.Find(slices.Concat(spellingsOf(m, o.host, proxies[0].Namespace), spellingsOf(m, o.host, proxies[1].Namespace))...)
+		spellings := slices.Concat(spellingsOf(m, o.host, proxies[0].Namespace), spellingsOf(m, o.host, proxies[1].Namespace))
+		host, isKnown = reporter.Find(spellings...)
 	}
 	if !isKnown {
 		return usageError("the mesh has no host %s", unknownHostText(m, o.host))

@@ -67,6 +67,7 @@ func unreadScaledObjects(head *Mesh) []result.Warning {
 	if !isUnread || !slices.ContainsFunc(head.Snapshot.Pods, func(p snapshot.Pod) bool { return idle.MayBeRetired(&p) }) {
 		return nil
 	}
-	return []result.Warning{{Text: "The cluster's ScaledObjects could not be listed, so workloads that KEDA scaled to zero count as retired. " +
+	return []result.Warning{{Text: "The cluster's ScaledObjects could not be listed, " +
+		"so workloads that KEDA scaled to zero count as retired. " +
 		"To print the role that allows it, run: kubectl mesh-audit rbac"}}
 }
