@@ -83,7 +83,7 @@ func (c *comparison) compareHosts(hosts []string) {
 		c.out.Differences = append(c.out.Differences, *d)
 	}
 	slices.SortFunc(c.out.Differences, func(x, y result.Difference) int {
-		return cmp.Or(compareBools(x.Because.Object.IsZero(), y.Because.Object.IsZero()),
+		return cmp.Or(compareBools(isAboutNames(x.Because), isAboutNames(y.Because)),
 			len(y.Hosts)+len(y.Shared)-len(x.Hosts)-len(x.Shared), compareCauses(x.Because, y.Because))
 	})
 }

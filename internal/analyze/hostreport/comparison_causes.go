@@ -237,12 +237,21 @@ func (c *comparison) omittedPorts(host string, differing []pieceKey) (causes []r
 	return causes
 }
 
+// Values of result.Cause.Word for virtual hosts that differ only in their domains.
+const (
+	shortNameWord = "short-name"
+	domainsWord   = "domains"
+)
+
+// isAboutNames reports a cause that almost any two namespaces have, so it is listed last.
+func isAboutNames(c result.Cause) bool { return c.Word == shortNameWord || c.Word == domainsWord }
+
 func (c *comparison) whyDomainsDiffer(host string) result.Cause {
 	isLocal := func(s *side) bool { return strings.HasSuffix(host, "."+s.Namespace+".svc."+s.proxy.View.Domain) }
 	if isLocal(c.sides[0]) != isLocal(c.sides[1]) {
-		return result.Cause{Word: "short-name", Text: "only clients in a Service's own namespace can use its short name"}
+		return result.Cause{Word: shortNameWord, Text: "only clients in a Service's own namespace can use its short name"}
 	}
-	return result.Cause{Word: "domains", Text: "the proxies' routes accept different names for the host"}
+	return result.Cause{Word: domainsWord, Text: "the proxies' routes accept different names for the host"}
 }
 
 // otherCauses explains differing pieces whose own sources are the same.
@@ -270,6 +279,7 @@ func (c *comparison) differingAttributes() result.Cause {
 	if a.Kind != b.Kind {
 		return result.Cause{Word: "kind", Text: "istiod configures sidecars, gateways and waypoints differently"}
 	}
+	differsInDNS := c.sides[0].proxy.Metadata.DNSCapture != c.sides[1].proxy.Metadata.DNSCapture
 	var names []string
 	for _, attribute := range []struct {
 		name    string
@@ -281,7 +291,8 @@ func (c *comparison) differingAttributes() result.Cause {
 		{"IP family", a.Families != b.Families}, {"address", a.Address != b.Address},
 		{"Gateways", a.Gateways != b.Gateways}, {"Sidecar", a.Sidecar != b.Sidecar},
 		{"outboundTrafficPolicy", c.sides[0].OutboundPolicy != c.sides[1].OutboundPolicy},
-		{"proxy settings", a.Features != b.Features && a.Kind == mesh.SidecarProxy},
+		{"proxy settings such as DNS capture", differsInDNS},
+		{"proxy settings", a.Features != b.Features && a.Kind == mesh.SidecarProxy && !differsInDNS},
 		{"labels", a.Labels != b.Labels}, {"namespace", a.Namespace != b.Namespace},
 	} {
 		if attribute.differs {
