@@ -21,7 +21,8 @@ func (f *scopeFlags) compareProxies(ctx context.Context, g *global, names []stri
 	var selections [2]selection
 	for i := range selections {
 		var err error
-		if selections[i], err = selectionOf(g, names[i:i+1], f.selector, false); err != nil {
+		selections[i], err = selectionOf(g, names[i:i+1], f.selector, false)
+		if err != nil {
 			return err
 		}
 	}
@@ -75,7 +76,8 @@ func predictPair(g *global, in *input.Mesh, selections *[2]selection) (_ *audit.
 	pods := map[string]bool{}
 	for i := range selections {
 		s := &selections[i]
-		if matches[i], err = s.named(m, proxiesAndZtunnels, in.Diagnostics); err != nil {
+		matches[i], err = s.named(m, proxiesAndZtunnels, in.Diagnostics)
+		if err != nil {
 			return nil, pair, err
 		}
 		if matches[i][0].Kind == result.Ztunnel {

@@ -141,10 +141,11 @@ func (c *comparison) listResources(host string) error {
 		case a[key] == nil:
 			d.Only = c.sides[1].Label
 		default:
-			var err error
-			if d.Fields, err = cache.Compare(a[key].message(key), b[key].message(key)); err != nil {
+			fields, err := cache.Compare(a[key].message(key), b[key].message(key))
+			if err != nil {
 				return err
 			}
+			d.Fields = fields
 		}
 		c.out.Resources = append(c.out.Resources, d)
 	}

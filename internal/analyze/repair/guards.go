@@ -18,7 +18,7 @@ import (
 
 const undoesChange = "it would undo a part of the change"
 
-// isAcceptable is false for edits that nobody can copy, and for those that undo a part of the change.
+// isAcceptable is false if an edit cannot be copied from the report, or undoes part of the change.
 func (at *site) isAcceptable(fixes []result.Fix, edited *snapshot.Snapshot) bool {
 	for i := range fixes {
 		fix := &fixes[i]
