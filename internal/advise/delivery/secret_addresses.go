@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/results/fields"
 )
 
 // This file infers secret values from the addresses that applications are configured with. No route or cluster shows such a value,
@@ -27,7 +28,7 @@ type address struct {
 type call struct{ namespace, workload, host string }
 
 var (
-	// containerField matches the paths of scalarsOf that configure a container.
+	// containerField matches the paths of fields.Scalars that configure a container.
 	containerField = regexp.MustCompile(`[cC]ontainers\.(env\.value|args|command)$`)
 	// notCalledField matches the paths of names that a workload serves or that only Kubernetes uses, such as those in Helm values.
 	notCalledField = regexp.MustCompile(`(?i)\.(metadata|annotations|images?|chart|ingress\w*|\w*routes?|gateways?|dnsNames|commonName)(\.|$)`)
@@ -114,7 +115,7 @@ func (s *hostSearch) findAddresses() (addresses []address) {
 			continue
 		}
 		value := o.value()
-		scalars := scalarsOf(value)
+		scalars := fields.Scalars(value)
 		isWorkload := o.hasContainers(scalars)
 		var templates []*naming.Template
 		for _, at := range sets.List(sets.KeySet(scalars)) {

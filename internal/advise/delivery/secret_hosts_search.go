@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/model/naming"
 	"github.com/mesh-audit/mesh-audit/internal/resource/hostname"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/results/fields"
 )
 
 // HostEvidence can show the values of the variables in hosts.
@@ -76,7 +77,7 @@ type hostSearch struct {
 	hosts          *SecretHosts
 }
 
-// hostField matches the paths of scalarsOf that have hostnames.
+// hostField matches the paths of fields.Scalars that have hostnames.
 var hostField = regexp.MustCompile(`\.(hosts?|hostnames?|externalName)$`)
 
 // findTemplates collects the rendered hosts with placeholders, and the values that the same fields have in the cluster.
@@ -86,7 +87,7 @@ func (s *hostSearch) findTemplates() {
 			continue
 		}
 		deployed := o.scalarsIn(cmp.Or(s.Deployed, s.options.Mesh))
-		for at, rendered := range scalarsOf(fieldsAt(o.value(), "spec")) {
+		for at, rendered := range fields.Scalars(fieldsAt(o.value(), "spec")) {
 			if !hostField.MatchString(at) {
 				continue
 			}
@@ -148,7 +149,7 @@ func (s *hostSearch) publicTexts() sets.Set[string] {
 	for _, kind := range []string{"ServiceEntry", "VirtualService"} {
 		for _, o := range s.objectsOfKind(s.deployers, kind) {
 			if m := s.manifestOf(o); m != nil {
-				public.Insert(scalarsOf(m.fields)[".spec.hosts"]...)
+				public.Insert(fields.Scalars(m.fields)[".spec.hosts"]...)
 			}
 		}
 	}

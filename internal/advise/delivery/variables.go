@@ -3,7 +3,6 @@ package delivery
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"io"
 	"maps"
 	"regexp"
@@ -15,36 +14,14 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/results/fields"
 )
 
 // variableReference matches ${NAME}, also with an operator, as in ${NAME:=default}.
 var variableReference = regexp.MustCompile(`\$\{([A-Za-z_]\w*)[^}]*\}`)
 
-// scalarsOf returns the strings, numbers and booleans in a value, by their paths without list indexes.
-func scalarsOf(value any) map[string][]string {
-	scalars := map[string][]string{}
-	var visit func(at string, value any)
-	visit = func(at string, value any) {
-		switch value := value.(type) {
-		case nil:
-		case map[string]any:
-			for key, field := range value {
-				visit(at+"."+key, field)
-			}
-		case []any:
-			for _, item := range value {
-				visit(at, item)
-			}
-		default:
-			scalars[at] = append(scalars[at], fmt.Sprint(value))
-		}
-	}
-	visit("", value)
-	return scalars
-}
-
 func allScalars(value any) []string {
-	return slices.Concat(slices.Collect(maps.Values(scalarsOf(value)))...)
+	return slices.Concat(slices.Collect(maps.Values(fields.Scalars(value)))...)
 }
 
 // asJSON converts an API type to the types of encoding/json.
@@ -210,20 +187,20 @@ func (sc *scanner) publicNames() string {
 	return strings.Join(names, " ")
 }
 
-// scalarsIn returns the fields of the object's spec in a mesh, as scalarsOf does.
+// scalarsIn returns the fields of the object's spec in a mesh, as fields.Scalars does.
 func (o *object) scalarsIn(mesh *snapshot.Snapshot) map[string][]string {
 	key := snapshot.Key{Kind: o.id.Kind, Namespace: o.id.Namespace, Name: o.id.Name}
 	if o.id.Kind+"."+o.id.Group == snapshot.GatewayKind {
 		key.Kind = snapshot.GatewayKind
 	}
-	return scalarsOf(asJSON(mesh.SpecOf(key)))
+	return fields.Scalars(asJSON(mesh.SpecOf(key)))
 }
 
 // secretsOf returns the names of an object's secret variables, by value.
 func (sc *scanner) secretsOf(o *object) map[string]string {
 	deployed := o.scalarsIn(sc.options.Mesh)
 	variables := map[string]string{}
-	for at, written := range scalarsOf(sc.unsubstitutedSpec(o)) {
+	for at, written := range fields.Scalars(sc.unsubstitutedSpec(o)) {
 		substituted := filter(deployed[at], func(text string) bool { return !slices.Contains(written, text) })
 		for _, template := range written {
 			maps.Copy(variables, valuesOfVariables(template, substituted))

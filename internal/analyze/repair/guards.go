@@ -2,7 +2,6 @@ package repair
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	jsonfields "github.com/mesh-audit/mesh-audit/internal/results/fields"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
 
@@ -62,27 +62,7 @@ func valuesOf(snap *snapshot.Snapshot, key snapshot.Key) sets.Set[string] {
 }
 
 // scalarsOf groups the scalars of a value by their paths, without list indexes.
-func scalarsOf(value any) map[string][]string {
-	scalars := map[string][]string{}
-	var add func(path string, value any)
-	add = func(path string, value any) {
-		switch value := value.(type) {
-		case nil:
-		case fields:
-			for name, child := range value {
-				add(path+"."+name, child)
-			}
-		case []any:
-			for _, item := range value {
-				add(path, item)
-			}
-		default:
-			scalars[path] = append(scalars[path], fmt.Sprint(value))
-		}
-	}
-	add("", decoded(value))
-	return scalars
-}
+func scalarsOf(value any) map[string][]string { return jsonfields.Scalars(decoded(value)) }
 
 const exportToAnnotation = "networking.istio.io/exportTo"
 
