@@ -39,7 +39,8 @@ func (t *parsedText) findUnanalyzed(text []byte) {
 			digest, labels := describePolicy(gap.Object, text)
 			t.unanalyzed = append(t.unanalyzed, render.Unanalyzed{
 				Object: gap.Object, Digest: digest, Labels: labels, Scope: render.AffectsPods, Namespace: gap.Object.Namespace,
-				Reason: effect.Problem("this kind of network policy can block connections, but mesh-audit does not evaluate it."),
+				Subject: "this network policy",
+				Reason:  effect.Message{}.Explain("This kind of policy can block connections, but mesh-audit does not evaluate it."),
 			})
 		}
 	}
