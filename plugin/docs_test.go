@@ -21,6 +21,7 @@ var (
 	docExample    = regexp.MustCompile(`(?m)^ *kubectl mesh-audit (.*--demo.*)$`)
 	docComment    = regexp.MustCompile(`<!-- kubectl mesh-audit (.*) -->\n((?:>.*\n)+)`)
 	docExitCode   = regexp.MustCompile(` # exit (\d)$`)
+	docShownFile  = regexp.MustCompile(`(?m)^\$ cat (\S+)\n`)
 	docArgument   = regexp.MustCompile(`'([^']*)'|"([^"]*)"|(\S+)`)
 )
 
@@ -78,6 +79,27 @@ func docStatus(t *testing.T, command string) int {
 	return plugin.ExitOK
 }
 
+// runTranscript runs a transcript's command. With --update, it runs on a copy of the examples,
+// and the output ends with the file that the transcript's "$ cat FILE" line names.
+func runTranscript(t *testing.T, args []string, shown string) (status int, out, errs string) {
+	t.Helper()
+	if !slices.Contains(args, "--update") {
+		return runWithHeader(t, args...)
+	}
+	t.Run("update", func(t *testing.T) {
+		dir := t.TempDir()
+		if err := os.CopyFS(filepath.Join(dir, "examples"), os.DirFS("examples")); err != nil {
+			t.Fatal(err)
+		}
+		t.Chdir(dir)
+		status, out, errs = runWithHeader(t, args...)
+		if m := docShownFile.FindStringSubmatch(shown); m != nil {
+			out += m[0] + readText(t, m[1])
+		}
+	})
+	return status, out, errs
+}
+
 // TestDocTranscripts checks that each "$ kubectl mesh-audit" block shows the command's real output.
 func TestDocTranscripts(t *testing.T) {
 	t.Setenv("COLUMNS", "")
@@ -89,7 +111,7 @@ func TestDocTranscripts(t *testing.T) {
 			command, shown := m[1], m[2]
 			args := docArguments(command)
 			want := docStatus(t, command)
-			status, out, errs := runWithHeader(t, args...)
+			status, out, errs := runTranscript(t, args, shown)
 			if status != want {
 				t.Errorf("%s: %s: exit code %d, want %d\n%s", file, command, status, want, errs)
 				return block
