@@ -116,6 +116,37 @@ func TestNoOutputHasACredential(t *testing.T) {
 	}
 }
 
+func TestRoutesAndCollectorsHideCredentials(t *testing.T) {
+	app, _, _ := strings.Cut(readText(t, plantedMesh), "---\napiVersion: networking.istio.io")
+	mesh := inTempDir(t, "mesh.yaml", app+`---
+apiVersion: networking.istio.io/v1
+kind: VirtualService
+metadata: {name: cart, namespace: shop}
+spec:
+  hosts: [cart]
+  http: [{match: [{headers: {x-gate: {exact: Planted-42}}}], route: [{destination: {host: cart}}]}]
+---
+apiVersion: security.istio.io/v1
+kind: AuthorizationPolicy
+metadata: {name: cart, namespace: shop}
+spec: {rules: [{when: [{key: "request.headers[x-gate]", values: [Planted-42]}]}]}
+`)
+	config := inTempDir(t, "config.yaml", "extensionProviders: [{name: otel, opentelemetry: "+
+		"{service: cart.shop.svc.cluster.local, port: 8080, http: {headers: [{name: x-team, value: planted}]}}}]")
+	dir := t.TempDir()
+	saved := filepath.Join(dir, "mesh.snap")
+	m := outageMesh{T: t}
+	m.expect(passes, "", "snapshot", "-f", mesh, "--mesh-config", config, "-o", saved)
+	m.expect(passes, "", "explain", "shop/web", "http://cart.shop/", "-H", "x-gate: Planted-42", "-f", saved)
+	m.expect(breaks, "404", "explain", "shop/web", "http://cart.shop/", "-H", "x-gate: Planted-43", "-f", saved)
+	_, tests, _ := run(t, "test", "--write", "cart.shop", "-f", mesh)
+	for _, text := range append(writtenTexts(t, dir), tests) {
+		if !strings.Contains(text, "REDAC~") || strings.Contains(text, "Planted") || strings.Contains(text, "planted") {
+			t.Errorf("%q", text)
+		}
+	}
+}
+
 func TestConfigurationHasTheRealCredentials(t *testing.T) {
 	for _, command := range []string{"scope web -n shop -o envoy", "complete"} {
 		_, stdout, stderr := run(t, append(strings.Fields(command), "-f", plantedMesh)...)

@@ -68,6 +68,11 @@ func TestCredentialsAreMasked(t *testing.T) {
 		`extensionProviders: [{opentelemetry: {http: {headers: [{name: x-dsn, value: "https://in.example/1111c7e2b8d4f9a1c7e4f9a1c7e2b8d4"}]}}}]`,
 		`extensionProviders: [{zipkin: {path: /v1/1111c7e2b8d4f9a1c7e4f9a1c7e2b8d4/spans}}]`,
 		`customTags: {api_key: {environment: {name: UPSTREAM, defaultValue: HIDE42}}, token: {header: {name: x-a, defaultValue: HIDE43}}}`,
+		`match: {headers: {x-admin-key: {exact: 1111c7e2b8d4}, x-acme-key: {exact: 11111111-e89b-12d3-a456-426614174000}}}`,
+		`match: {headers: {x-waf-bypass: {exact: 1111c7e2b8d4f9a1c7e4f9a1c7e2b8d4}, cookie: {regex: ".*debug_key=Hide-Me-42.*"}}}`,
+		`extensionProviders: [{opentelemetry: {http: {headers: [{name: x-team, value: hideme}, {name: x-org-id, value: hide.me.now}]}}}]`,
+		`extensionProviders: [{opentelemetry: {grpc: {initialMetadata: [{name: team, value: "hide.me:123456"}]}}}]`,
+		`set: {set-cookie: "gate=Hide-Me-42; Path=/", cookie: "a=hide-horse-battery-staple; preview=hide horse battery"}`,
 		`paths: [/in/HIDExqZtrLwKVbnNcGKd]`,
 		`paths: ["*/HIDEx4Zt9Lw2Vb8Nc5Kd", "/a/{*}/HIDEx4Zt9Lw2Vb8Nc5Ke.json"]`,
 		`uriRegexRewrite: {match: "^/HIDEx4Zt9Lw2Vb8Nc5Kd/(.*)", rewrite: '/\1/HIDEx4Zt9Lw2Vb8Nc5Ke'}`,
@@ -96,6 +101,10 @@ func TestOtherValuesStay(t *testing.T) {
 		`set: {x-auth-fingerprint: "%DOWNSTREAM_PEER_FINGERPRINT_256%", x-signature: "%TLS_JA3_FINGERPRINT%"}`,
 		`expression: "request.headers['x-token'] in ['a'] || cluster_name == 'PassthroughCluster'"`,
 		`selector: {matchLabels: {token: service1}}`,
+		`match: {headers: {x-tenant-key: {exact: 123e4567-e89b-12d3-a456-426614174000}, x-lane-key: {exact: preview-42}}}`,
+		`match: {headers: {x-internal-routing-key: {exact: preview-42}, x-auth-org: {exact: 123e4567-e89b-12d3-a456-426614174000}}}`,
+		`set: {cookie: "canary=true; group=variant-b2; experiment=checkout-v2-blue; theme=high-contrast; lang=en-US"}`,
+		`extensionProviders: [{opentelemetry: {http: {headers: [{name: content-type, value: application/x-protobuf}]}}}]`,
 		`match: {headers: {x-shard-key: {exact: eu-west-1a}, x-org: {exact: org_123e4567-e89b-12d3-a456-426614174000}}}`,
 		`match: {headers: {x-build: {exact: 4f9a1c7e2b8d4f9a1c7e4f9a1c7e2b8d4f9a1c7e}, cookie: {regex: ".*(ab=variant-b2).*"}}}`,
 		`match: {headers: {baggage: {regex: ".*sd-routing-key=dx7k2m9.*"}}, uri: {prefix: /tenants/123e4567-e89b-12d3-a456-426614174000/}}`,
@@ -122,6 +131,22 @@ func TestOtherValuesStay(t *testing.T) {
 	} {
 		if masked := new(credential.Masker).JSON(toJSON(t, spec)); masked != nil {
 			t.Errorf("%s became %s", spec, masked)
+		}
+	}
+}
+
+func TestRequiredValuesAreMaskedInRoutes(t *testing.T) {
+	const values = `Hide-Me-42, "hide horse battery", 11111111-e89b-12d3-a456-426614174000, 1111c7e2b8d4f9a1c7e4f9a1c7e2b8d4`
+	var policy credential.Masker
+	policy.JSON(toJSON(t, `when: [{key: "request.headers[x-gate]", values: [`+values+`]}]`))
+	policy.JSON(toJSON(t, `when: [{key: "request.headers[x-token]", values: [canary]}]`))
+	for value := range strings.SplitSeq(values, ", ") {
+		for _, kind := range []string{"exact", "prefix", "regex"} {
+			m := credential.Masker{Granted: policy.Known()}
+			masked := m.JSON(toJSON(t, fmt.Sprintf(`match: {headers: {x-gate: {%s: %s}, x-version: {exact: canary}}}`, kind, value)))
+			if regexp.MustCompile(`(?i)hide|1111`).Match(masked) || !strings.Contains(string(masked), "canary") {
+				t.Errorf("%s %s became %s", kind, value, masked)
+			}
 		}
 	}
 }

@@ -80,7 +80,8 @@ func (k *Known) Match(p Pattern, value string) (matches, isKnown bool) {
 		return isAligned && pattern.matches(p, sent.text), true
 	}
 	open := Pattern{Kind: p.Kind, Text: pattern.text, IgnoresCase: p.IgnoresCase}
-	if matches, isKnown = k.lookUp(p, value, true); isKnown {
+	matches, isKnown = k.lookUp(p, value, true)
+	if isKnown {
 		return matches, true
 	}
 	if p.Kind == Regex || p.Kind == Contains {
@@ -91,7 +92,8 @@ func (k *Known) Match(p Pattern, value string) (matches, isKnown bool) {
 	if isKnown {
 		return matches, true
 	}
-	if matches, isKnown = k.lookUp(p, value, false); isKnown {
+	matches, isKnown = k.lookUp(p, value, false)
+	if isKnown {
 		return matches, true
 	}
 	return k.lookUp(open, value, false) // an earlier format can have the pattern without a mask

@@ -20,7 +20,10 @@ var (
 	standardHeader = regexp.MustCompile(`(?i)^(host|origin|user-agent|content-type|accept(-.*)?|forwarded|x-requested-with|` +
 		`x-forwarded-(for|host|port|proto|client-cert))$`)
 	// selectorWords cancel the evidence of a word such as "key", as in x-routing-key.
-	selectorWords = strings.Fields(`routing route partition shard cache affinity tenant experiment canary variant preview`)
+	selectorWords = strings.Fields(`routing route partition shard cache affinity tenant experiment canary variant preview
+		ab exp feature flag idempotency sticky build commit release`)
+	// privilegeWords make a name such as x-admin-key that of a credential, also in a route's match.
+	privilegeWords = strings.Fields(`admin root internal debug staff maintenance bypass`)
 	// proofWords end the name of a credential, also in a route's match.
 	proofWords = strings.Fields(`auth authn authentication signature sig hmac jwt bearer verify sid`)
 )
@@ -36,20 +39,44 @@ func (m *Masker) adjust(name string, l level) level {
 		return granting
 	}
 	words := slices.DeleteFunc(wordsOf(name), func(word string) bool { return word == "x" })
-	isProof := l == possible && (len(words) <= 1 || slices.Contains(proofWords, words[len(words)-1]))
-	isSelector := l == possible && len(words) > 1 && slices.Contains(selectorWords, words[len(words)-2])
-	switch {
-	case !isProof && m.purpose == selects:
+	if l == possible && len(words) > 1 {
+		return m.adjustPossible(words[len(words)-2], words[len(words)-1])
+	}
+	if l != possible && m.purpose == selects {
 		return described
-	case !isProof && isSelector:
-		return unnamed
 	}
 	return l
 }
 
-// isGranted reports a value that a policy requires. Its mask there would be useless if the route that adds it showed it.
+// adjustPossible takes the last two words of a name that might be that of a credential.
+func (m *Masker) adjustPossible(qualifier, last string) level {
+	isSelector := slices.Contains(selectorWords, qualifier)
+	isCredential := slices.Contains(possibleWords, last) && !isSelector
+	switch {
+	case slices.Contains(proofWords, last), isCredential && slices.Contains(privilegeWords, qualifier):
+		return possible
+	case m.purpose == selects && !isCredential:
+		return described
+	case m.purpose == selects, isSelector:
+		return unnamed
+	}
+	return possible
+}
+
+// isGranted reports a value that a policy requires. Its mask there would be useless if a route that adds or matches it showed it.
 func (m *Masker) isGranted(text string) bool {
-	return m.Granted.HasGrants() && m.purpose != selects && m.Granted.granted[maskOf(text, len(text))]
+	return m.Granted.HasGrants() && isDistinctive(text) && m.Granted.granted[maskOf(text, len(text))]
+}
+
+// isDistinctive is false for a plain word or an address, which can have another meaning in another place.
+func isDistinctive(text string) bool {
+	return len(text) >= minLength && (granting.covers(text) && !isLocation(text, granting) || selfDescribed.MatchString(text))
+}
+
+// isSentToProvider recognizes the custom headers with which a proxy authenticates to a collector.
+func (at place) isSentToProvider(name string) bool {
+	isHeader := at.parent == "headers" || at.parent == "initialmetadata"
+	return at.purpose == grants && isHeader && !standardHeader.MatchString(name)
 }
 
 // noteGrants records the masks in a value that grants access.

@@ -75,12 +75,10 @@ func (m *Masker) JSON(text []byte) []byte {
 
 // MightBeIn is a fast test for a header or parameter. If it is false, JSON leaves the value as it is.
 func MightBeIn(name, value string) bool {
+	if isDistinctive(value) { // a policy can require it
+		return true
+	}
 	return len(value) >= minLength && (len(value) >= minRandom || strings.ContainsAny(value, ":= ") || headerLevel(name) > unnamed)
-}
-
-// MightBeSet is like MightBeIn, for a header that a route sets. A policy can require its value.
-func MightBeSet(name, value string) bool {
-	return len(value) >= minLength && granting.covers(value) || MightBeIn(name, value)
 }
 
 func decode(text []byte) (tree any, err error) {
@@ -116,6 +114,9 @@ func (m *Masker) object(fields map[string]any, at place) {
 	pair, isPair := pairOf(fields, at)
 	if at.name != "" && !m.IsFormat19 { // a tag that reads a header or variable has two names
 		pair.level = max(pair.level, at.level)
+	}
+	if isPair && at.isSentToProvider(pair.name) && !m.IsFormat19 {
+		pair.level = certain
 	}
 	typeName, _ := fields["type"].(string)
 	for _, field := range slices.Collect(maps.Keys(fields)) {

@@ -22,6 +22,7 @@ var (
 	cookiePattern = regexp.MustCompile(` *(?:([\w.-]+)=)?([^;]+)`)
 	// cookieAttribute follows RFC 6265, section 4.1.1, and its successors.
 	cookieAttribute = regexp.MustCompile(`(?i)^ *((expires|max-age|domain|path|samesite|priority)=|(secure|httponly|partitioned) *$)`)
+	cookieLabel     = regexp.MustCompile(`^[a-z0-9._-]+$`)
 	passphrase      = regexp.MustCompile(`^([\w.,!?-]+)( [\w.,!?-]+)+$`)
 	jwtPattern      = regexp.MustCompile(`eyJ[\w-]+\.(eyJ[\w-]+)\.([\w-]{17,})`)
 	hostPattern     = regexp.MustCompile(`^([a-z0-9*-]+\.)+[a-z]+(:\d+)?$`)
@@ -76,7 +77,21 @@ func (m *Masker) cookie(groups []string) string {
 	if own == cookies {
 		own = unnamed
 	}
-	return m.value(groups[2], m.adjust(groups[1], own))
+	own = m.adjust(groups[1], own)
+	if own != unnamed || m.purpose == selects || isCookieLabel(groups[1], groups[2]) {
+		return m.value(groups[2], own)
+	}
+	if isPassphrase(groups[2]) {
+		return m.mask(groups[2])
+	}
+	return m.value(groups[2], possible)
+}
+
+// isCookieLabel recognizes a value that names a variant, as in group=variant-b2.
+func isCookieLabel(name, value string) bool {
+	const minPassphrase = 12
+	isSelector := func(word string) bool { return slices.Contains(selectorWords, word) }
+	return cookieLabel.MatchString(value) && (len(value) < minPassphrase || slices.ContainsFunc(wordsOf(name), isSelector))
 }
 
 func isPassphrase(text string) bool {
@@ -90,10 +105,11 @@ func (m *Masker) word(word string, l level) string {
 		return strings.Replace(word, token[2], m.mask(token[2]), 1)
 	}
 	isCovered := l.covers(word) || l > public && !m.IsFormat19 && hasRandomCapitals(word) && !isContentHash(word)
-	if !isCovered || isLocation(word, l) {
-		return word
+	isCertainGrant := m.purpose == grants && l == certain // even if it looks like an address
+	if isCertainGrant || isCovered && !isLocation(word, l) {
+		return m.mask(word)
 	}
-	return m.mask(word)
+	return word
 }
 
 func isEncodedJSON(text string) bool {

@@ -28,7 +28,9 @@ func NewMasker() *credential.Masker { return &credential.Masker{Keep: HasVariabl
 // Build does this, so only a snapshot from a file needs it.
 func (s *Snapshot) MaskCredentials() {
 	m := NewMasker()
-	s.rewrite(rewriter{spec: m.JSON, variable: m.Variable})
+	configs := NewMasker() // a collector's header can be a plain word, which must stay in the texts of gaps
+	s.rewrite(rewriter{spec: m.JSON, variable: configs.Variable})
+	s.Credentials = s.Credentials.With(configs.Known())
 	m.Granted = s.Credentials.With(m.Known())
 	if m.Granted.HasGrants() {
 		s.rewriteSpecs(rewriter{spec: m.JSON})
@@ -293,7 +295,7 @@ func headersMightHaveCredential(headers *networking.Headers) bool {
 	request, response := headers.GetRequest(), headers.GetResponse()
 	for _, values := range []map[string]string{request.GetSet(), request.GetAdd(), response.GetSet(), response.GetAdd()} {
 		for name, value := range values {
-			if credential.MightBeSet(name, value) {
+			if credential.MightBeIn(name, value) {
 				return true
 			}
 		}
