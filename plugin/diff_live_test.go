@@ -54,3 +54,19 @@ func TestSnapshotOfLiveCluster(t *testing.T) {
 		t.Errorf("exit status %d, %d bytes of JSON, live %d\n%s", status, len(saved), len(live), errs)
 	}
 }
+
+// A cluster does not show whether it has the same version of an unanalyzed resource.
+func TestUnanalyzedResourceComparedWithCluster(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "mesh.snap")
+	if status, out, errs, _ := onCluster(t, nil, "snapshot", "-o", file); status != plugin.ExitOK {
+		t.Fatalf("exit status %d\n%s%s", status, out, errs)
+	}
+	status, manifests, errs := run(t, "complete", "--demo")
+	if status != plugin.ExitOK {
+		t.Fatal(errs)
+	}
+	dir := repository{"mesh.yaml": manifests, "cilium.yaml": readText(t, "../examples/changes/cilium.yaml")}.write(t, t.TempDir())
+	m := outageMesh{T: t}
+	m.expect(noVerdict, "might have changed", "diff", file, dir, "--fail-on", "lost")
+	m.expect(passes, "", "diff", file, dir, "--fail-on", "lost", "--exclude", "cilium.yaml")
+}

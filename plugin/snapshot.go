@@ -76,7 +76,7 @@ func writeSnapshot(ctx context.Context, g *global, f *inputFlags, output string)
 	}
 	outcome := gate.Mesh(false, in.Diagnostics, in.Snapshot.AllGaps())
 	write := func(w io.Writer) error {
-		return saved.Write(w, &saved.Mesh{Snapshot: in.Snapshot, Diagnostics: in.Diagnostics})
+		return saved.Write(w, in.ToSave())
 	}
 	if output == load.Stdin {
 		err = write(g.streams.Out)

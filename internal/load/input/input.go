@@ -67,6 +67,7 @@ type Mesh struct {
 	Templates   []result.Diagnostic // passed over in directories
 	// Running is the base of a comparison before any simulated restart. It is nil if Snapshot has none.
 	Running *snapshot.Snapshot
+	files   *load.Result       // nil for a cluster or an overlay
 	savedIn string             // the label of the snapshot file that has the mesh, or part of it
 	tree    fs.FS              // the files' revision or work tree; nil: the disk, or no files
 	inject  complete.Injection // assumed for the manifests of a single mesh
@@ -139,7 +140,7 @@ func (o *Options) readLocal(ctx context.Context) (*Mesh, error) {
 	}
 	snap := read.Snapshot()
 	snap.Overrides = overrides
-	return &Mesh{Snapshot: snap, Diagnostics: read.Diagnostics, Templates: read.Templates(), inject: inject, origin: from}, nil
+	return &Mesh{Snapshot: snap, Diagnostics: read.Diagnostics, Templates: read.Templates(), inject: inject, origin: from, files: read}, nil
 }
 
 // onSnapshot is a saved snapshot with the files that were read too laid on it.
@@ -152,7 +153,7 @@ func onSnapshot(read *load.Result, overrides snapshot.Overrides, inject complete
 		snap = overlay.Apply(snap, read, overlay.Options{Overrides: overrides, Inject: inject})
 	}
 	snap.Overrides = overrides
-	return &Mesh{Snapshot: snap, Diagnostics: read.Diagnostics, Templates: read.Templates(), inject: inject}
+	return &Mesh{Snapshot: snap, Diagnostics: read.Diagnostics, Templates: read.Templates(), inject: inject, files: read}
 }
 
 // Objects reads the files and completes them; what lies on a saved snapshot

@@ -51,6 +51,7 @@ func (c *comparison) reportUnanalyzed(ctx context.Context, base, head *Mesh) {
 			head.Snapshot = overlay.Apply(after, backends, overlay.Options{Overrides: after.Overrides})
 		}
 	}
+	head.Snapshot.Gaps = slices.Concat(head.Snapshot.Gaps, c.storedUnanalyzedGaps(base.Snapshot, head.Snapshot))
 	change := &render.Change{Base: c.baseRead.summary(), Head: cmp.Or(c.headRead, c.overlaid).summary(), SeesRemovals: true}
 	c.describePreview(change)
 	dropUndeployedTemplates(change, base, head)

@@ -40,6 +40,34 @@ func (c *Change) previewedParts(added, removed []Unanalyzed) (_, _ []Unanalyzed)
 	return added, slices.DeleteFunc(removed, func(part Unanalyzed) bool { return !c.Replaces(part.Object) })
 }
 
+// UnknownBaseGaps reports the unanalyzed parts of manifests that are compared with a cluster, which does not show their earlier versions.
+func UnknownBaseGaps(parts []Unanalyzed, exclude []string, mayAffect func(*Unanalyzed) bool) []result.Gap {
+	c := &Change{Base: &Summary{}, Head: &Summary{Unanalyzed: parts}, BaseIsUnknown: true, Exclude: exclude}
+	added, _ := changedParts(nil, parts)
+	added, _ = c.previewedParts(added, nil)
+	gaps, versions := gapsOfParts(added, nil, mayAffect)
+	versions.bind(gaps)
+	return gaps
+}
+
+// BlockingParts returns the unanalyzed parts whose edit can block a check, and that have no Owner.
+// It separates those of files, most of which only a comparison collects.
+func (s *Summary) BlockingParts() (resources, files []Unanalyzed) {
+	if s == nil {
+		return nil, nil
+	}
+	for _, part := range s.Unanalyzed {
+		switch {
+		case !part.canBlock(), part.Owner != "", part.Reason.String() == "":
+		case part.Object.Kind == "File":
+			files = append(files, part)
+		default:
+			resources = append(resources, part)
+		}
+	}
+	return resources, files
+}
+
 func (u *Unanalyzed) canBlock() bool {
 	return slices.Contains([]Scope{AffectsProxies, AffectsPods, AffectsGateways}, u.Scope)
 }

@@ -8,7 +8,9 @@ import (
 
 // file codes the local cluster, followed by the remote clusters.
 func (c *coder) file(m *Mesh) {
-	if c.mesh(m); c.format < 9 {
+	c.mesh(m)
+	c.unanalyzed(m)
+	if c.format < 9 {
 		return
 	}
 	previous := ""

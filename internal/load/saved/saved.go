@@ -41,6 +41,10 @@ var errRatio = fmt.Errorf("the file expands to more than %d times its compressed
 type Mesh struct {
 	Snapshot    *snapshot.Snapshot
 	Diagnostics []result.Diagnostic // of the input that the snapshot was made of
+	// Unanalyzed has the resources in the local cluster's manifests that can affect traffic, but that the analysis omits.
+	Unanalyzed []Unanalyzed
+	// LacksUnanalyzed is true if that list can be incomplete, as in format 19 or less.
+	LacksUnanalyzed bool
 }
 
 // Is reports whether data, of which the first bytes suffice, is such a file.
@@ -52,7 +56,8 @@ func Write(w io.Writer, m *Mesh) error {
 	if err != nil {
 		return err
 	}
-	m = &Mesh{Snapshot: withMatchedMentions(snap), Diagnostics: m.Diagnostics}
+	m = new(*m)
+	m.Snapshot = withMatchedMentions(snap)
 	file, err := encode(m, gzip.DefaultCompression)
 	if errors.Is(err, errRatio) {
 		// A very repetitive mesh looks like a decompression bomb. Huffman coding compresses at most 8:1.

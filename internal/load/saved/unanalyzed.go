@@ -1,0 +1,24 @@
+package saved
+
+import "github.com/mesh-audit/mesh-audit/audit/result"
+
+// Unanalyzed identifies one version of a resource that the analysis omits. The fields are those of render.Unanalyzed.
+type Unanalyzed struct {
+	Object                result.Ref
+	Digest                string // as short as in a report, because the resource can contain a secret
+	Namespace             string
+	Scope                 int
+	OnlyExisting, OnlyNew bool
+}
+
+func (c *coder) unanalyzed(m *Mesh) {
+	const since = 20
+	if c.format < since {
+		m.LacksUnanalyzed = true
+		return
+	}
+	c.bool(&m.LacksUnanalyzed)
+	list(c, &m.Unanalyzed, func(c *coder, u *Unanalyzed) {
+		c.row(&u.Object, &u.Digest, &u.Namespace, &u.Scope, &u.OnlyExisting, &u.OnlyNew)
+	})
+}
