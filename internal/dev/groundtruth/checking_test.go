@@ -25,9 +25,9 @@ const (
 	plainPort = 8443
 )
 
-// checkStart returns noon of day 0, so that the data of a check ends on the real date, and has not expired.
+// checkStart returns noon of day 0, so that the data of a check ends on the current date, and has not expired.
 func checkStart(today int) time.Time {
-	return time.Now().UTC().Truncate(24*time.Hour).Add(12*time.Hour).AddDate(0, 0, -today)
+	return now.Truncate(24*time.Hour).Add(12*time.Hour).AddDate(0, 0, -today)
 }
 
 // outage is a client's attempts to use a host that its Sidecar omits.
@@ -363,12 +363,14 @@ func TestCheckingRule(t *testing.T) {
 		for i := range quietTeamCount {
 			teams = append(teams, newTeamWithQuietDay(d, teamCount+i))
 		}
-		for today := firstCheck; today <= checkedDays; today += interval {
-			failed, passed := checkDay(t, teams, today, today%2 == 0)
-			failing += failed
-			healthy += passed
-		}
-		checkAcknowledgments(t, d)
+		withFixedClock(t, func(t *testing.T) {
+			for today := firstCheck; today <= checkedDays; today += interval {
+				failed, passed := checkDay(t, teams, today, today%2 == 0)
+				failing += failed
+				healthy += passed
+			}
+			checkAcknowledgments(t, d)
+		})
 	})
 	t.Logf("%d outages and %d healthy clients", failing, healthy)
 	if min(failing, healthy) < teamCount/2 {

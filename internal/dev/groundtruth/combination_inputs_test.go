@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
@@ -151,7 +150,7 @@ func (c combination) writeTraffic(t *testing.T, d dice, reporters []string) []st
 		namespace, _, _ := strings.Cut(workload, "/")
 		return slices.Contains(c.ambientNamespaces(), namespace)
 	}
-	metrics := meshtest.Metrics{Today: time.Now().UTC()}
+	metrics := meshtest.Metrics{Today: now}
 	csv := "namespace,workload,host\n"
 	for _, client := range append([]string{"edge/ingress"}, meshtest.Clients...) {
 		if !isAmbient(client) {

@@ -69,11 +69,14 @@ func TestCombinations(t *testing.T) {
 		v := valuesOf(int(seed), diceFor(1))
 		t.Run(fmt.Sprint(seed, "_", strings.Join(v[:], "_")), func(t *testing.T) {
 			c := combination{v[0], v[1], v[2], v[3], v[4]}
-			status := checkCommands(t, c.write(t, diceFor(0)))
+			var status int
+			withFixedClock(t, func(t *testing.T) { status = checkCommands(t, c.write(t, diceFor(0))) })
 			verdicts[status]++
 			if c.state == "unready" || c.state == "pending" { // a temporary outage must not decide the verdict
 				c.state = "running"
-				t.Run("running", func(t *testing.T) { checkVerdict(t, c.write(t, diceFor(0)), status) })
+				t.Run("running", func(t *testing.T) {
+					withFixedClock(t, func(t *testing.T) { checkVerdict(t, c.write(t, diceFor(0)), status) })
+				})
 			}
 		})
 	}

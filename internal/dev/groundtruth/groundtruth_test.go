@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"sigs.k8s.io/yaml"
@@ -37,6 +39,17 @@ func forEachSeed(t *testing.T, count uint64, test func(t *testing.T, d dice)) {
 	for seed := range cmp.Or(*meshCount, count) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { test(t, dice{rand.New(rand.NewPCG(seed, 0))}) })
 	}
+}
+
+// now is the time that the commands see in withFixedClock. Inputs that are dated from it depend only on their seed, and never expire.
+var now = time.Date(2026, time.September, 16, 15, 0, 0, 0, time.UTC)
+
+// withFixedClock runs a test that needs neither subtests nor the network.
+func withFixedClock(t *testing.T, test func(t *testing.T)) {
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(now))
+		test(t)
+	})
 }
 
 func run(t *testing.T, args ...string) (status int, stdout, stderr string) {

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 	"github.com/mesh-audit/mesh-audit/plugin"
@@ -157,7 +156,7 @@ func removeEndedImports(_ *testing.T, r *repository, _ dice) {
 func retireClient(_ *testing.T, r *repository, _ dice) { delete(r.files, fileOf(r.clients[0])) }
 
 func (r *repository) traffic() string {
-	f := &trafficFile{start: time.Now().UTC().AddDate(0, 0, -savedDays), today: savedDays}
+	f := &trafficFile{start: now.AddDate(0, 0, -savedDays), today: savedDays}
 	for _, client := range r.clients {
 		f.addProxy(client, repeating(0, savedDays, 1))
 		f.addSeries(client, r.servers[0].host(), repeating(0, savedDays, 1), labels{"request_protocol": "tcp"})
@@ -241,8 +240,10 @@ func TestWritingRule(t *testing.T) {
 				r := newRepository(d, level)
 				own := dice{rand.New(rand.NewPCG(d.Uint64(), 0))} // so that a situation can run alone
 				t.Run(name+" per "+level, func(t *testing.T) {
-					situations[name](t, r, own)
-					r.checkUpdate(t)
+					withFixedClock(t, func(t *testing.T) {
+						situations[name](t, r, own)
+						r.checkUpdate(t)
+					})
 				})
 			}
 		}
