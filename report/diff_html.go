@@ -149,7 +149,7 @@ func (v *diffView) acceptedSection() htmlreport.Section {
 func (v *diffView) costText() string {
 	texts := []string{v.sizeHeading() + "."}
 	if v.Push.Proxies > 0 {
-		texts = append(texts, "Push cost: "+pushText(v.Push.Bytes, v.Push.Proxies)+".")
+		texts = append(texts, "Push cost: "+v.pushBound()+pushText(v.Push.Bytes, v.Push.Proxies)+".")
 	}
 	return strings.Join(texts, " ")
 }

@@ -282,7 +282,7 @@ func (m *markdown) push() {
 	if p.Proxies == 0 {
 		return
 	}
-	text := "Push cost: " + pushText(p.Bytes, p.Proxies)
+	text := "Push cost: " + m.view.pushBound() + pushText(p.Bytes, p.Proxies)
 	entries := []string{}
 	if p.Reconnect != "" {
 		entries = append(entries, "- "+plain(p.Reconnect)+"\n")

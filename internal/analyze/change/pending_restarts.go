@@ -31,14 +31,19 @@ type phase struct {
 	before, after *audit.Computation
 }
 
-func (a *Analysis) newPhase(base, head *snapshot.Snapshot) (*phase, error) {
-	before, err := audit.Compute(base, audit.Options{
-		Select: a.options.Select, WithZtunnels: true, Details: true, SharedRoutes: true, BriefReasons: true, Messages: true, Head: head,
+func predictPhase(base, head *snapshot.Snapshot, selected audit.Selection) (before, after *audit.Computation, err error) {
+	before, err = audit.Compute(base, audit.Options{
+		Select: selected, WithZtunnels: true, Details: true, SharedRoutes: true, BriefReasons: true, Messages: true, Head: head,
 	})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	after, err := before.Change(head, nil)
+	after, err = before.Change(head, nil)
+	return before, after, err
+}
+
+func (a *Analysis) newPhase(base, head *snapshot.Snapshot) (*phase, error) {
+	before, after, err := predictPhase(base, head, a.options.Select)
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +77,13 @@ func (a *Analysis) addRunningPhase(ctx context.Context, base, head Side) error {
 // usePushOf prices the change for the running proxies, because istiod pushes it before any pod restarts.
 func (a *Analysis) usePushOf(running *phase) {
 	d := a.diff()
-	other := compareAudits(SideOf(running.before, ""), SideOf(running.after, ""))
+	other := compareAudits(SideOf(running.before, ""), SideOf(running.after, ""), func() (Side, Side, error) {
+		before, after, err := predictPhase(running.before.Mesh().Snapshot, running.after.Mesh().Snapshot, audit.Selection{})
+		if err != nil {
+			return Side{}, Side{}, err
+		}
+		return SideOf(before, ""), SideOf(after, ""), nil
+	})
 	isSameInput := func(x, y result.Input) bool { return x.Kind == y.Kind && x.Ref() == y.Ref() }
 	if slices.EqualFunc(d.Inputs, other.Inputs, isSameInput) { // a push refers to inputs by their position
 		other.Push.Later = d.Push.Later

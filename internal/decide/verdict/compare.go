@@ -108,6 +108,9 @@ func (o Options) compareAsIs(ctx context.Context, base, head *input.Mesh) (_ *re
 	options := change.Options{Select: o.Select, Traffic: seen, Validator: o.Validator, Analyzer: o.Lint.Analyzer, Progress: o.showStage}
 	options.HidesPotentialFailures = o.ShortReport && gate.CanFail(o.Conditions)
 	options.OmitsOrder = (o.IsProbe || o.hidesOrder) && !gate.NeedsVerifiedOrder(o.Conditions)
+	if !o.IsProbe && !o.hidesOrder { // otherwise, no report shows the push cost
+		options.Unselected = func() (change.Side, change.Side, error) { return o.predictUnselected(base, head) }
+	}
 	options.Explain = func(calls []result.CallChange) []result.Gap { return explain.Failures(after.Mesh, after.Audit, calls) }
 	d, dependsOnReadiness, err := change.DiffForCheck(ctx, before.Side, after.Side, o.check(), options)
 	if err == nil && gate.NeedsVerifiedOrder(o.Conditions) {
@@ -211,6 +214,14 @@ func (o Options) predict(base, head *input.Mesh) (before, after side, err error)
 		sides[i].Running = m.Running
 	}
 	return sides[0], sides[1], nil
+}
+
+// predictUnselected is like predict, for all proxies. It shows no progress, because it runs while requests are traced.
+func (o Options) predictUnselected(base, head *input.Mesh) (_, _ change.Side, _ error) {
+	o.Select = audit.Selection{}
+	o.Progressf = func(string, ...any) {}
+	before, after, err := o.predict(base, head)
+	return before.Side, after.Side, err
 }
 
 // startLint begins to compare the lint findings of both sides. The returned function adds them to the report.

@@ -17,13 +17,29 @@ type Options struct {
 	Fold bool
 	// OmitPushes omits the push cost. With 360 nodes, that saves 8% of the CPU time of suggest --ambient.
 	OmitPushes bool
-	// The snapshots show how a Pod changes, which decides its push. Without them, each change is priced as a new label.
+	// The snapshots show how a Pod changes, which decides its push. Without them, some pushes are unknown.
 	BaseSnapshot, HeadSnapshot *snapshot.Snapshot
+	// Unselected predicts all proxies, for a push that depends on those that the audits omit. If it is nil or fails, some pushes are unknown.
+	Unselected func() (base, head *result.Audit, err error)
 }
 
 // Compare tells what is different in head. Both audits need their resources
 // with details.
 func Compare(base, head *result.Audit, o Options) *result.Diff {
+	c := compareProxies(base, head, o)
+	if !o.OmitPushes {
+		c.pushSelected(o)
+		c.later()
+	}
+	c.markUnapplied()
+	c.noteAssumedSidecars()
+	c.classifySkipped()
+	c.reportDownloads()
+	return c.out
+}
+
+// compareProxies finds the changed inputs, and the changes of each proxy.
+func compareProxies(base, head *result.Audit, o Options) *comparer {
 	c := &comparer{
 		base: newSide(base), head: newSide(head),
 		scopes: map[scopePair][]*found{}, index: map[changeKey]int{}, complete: map[scopePair][]int{},
@@ -38,6 +54,7 @@ func Compare(base, head *result.Audit, o Options) *result.Diff {
 		},
 	}
 	c.hasRealGateway = slices.ContainsFunc(base.Proxies, isRealGateway) && slices.ContainsFunc(head.Proxies, isRealGateway)
+	c.isPartial = omitsProxies(base) || omitsProxies(head)
 	c.base.snapshot = o.BaseSnapshot
 	c.head.snapshot = o.HeadSnapshot
 	c.out.Gaps = mergeGaps(base.Gaps, head.Gaps)
@@ -60,14 +77,7 @@ func Compare(base, head *result.Audit, o Options) *result.Diff {
 	}
 	c.fold()
 	c.finish()
-	if !o.OmitPushes {
-		c.push()
-	}
-	c.markUnapplied()
-	c.noteAssumedSidecars()
-	c.classifySkipped()
-	c.reportDownloads()
-	return c.out
+	return c
 }
 
 func isRealGateway(p result.Proxy) bool { return p.Kind == result.Router && !p.AssumedGateway }
@@ -134,6 +144,8 @@ type comparer struct {
 	pushRules   map[string]pushRules // by group of the base; see rulesOf
 	istiodRules []pushRules          // by control plane of the head; see everyIstiod
 
+	unknownPushes map[string][]string // inputs by reason; see markUnknownPush
+
 	catalog  *catalog // nil without Options.Fold
 	narrowed map[scopePair]*narrowing
 
@@ -149,6 +161,7 @@ type comparer struct {
 	possible       map[possibleKey][]int // see possibleCauses
 
 	hasRealGateway bool // on both sides
+	isPartial      bool // an audit omits proxies
 }
 
 // entry is a change with the pairs of groups that it is for.

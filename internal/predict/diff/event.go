@@ -177,6 +177,9 @@ func (c *comparer) causesAny(input string) bool {
 			}
 		}
 	}
+	if !c.causing[input] {
+		c.infersFromProxies(input)
+	}
 	return c.causing[input]
 }
 
@@ -198,6 +201,7 @@ func (c *comparer) hostsFor(o object) []string {
 // changedHosts are the services of which endpoints or clusters change because
 // of an input.
 func (c *comparer) changedHosts(input string) []string {
+	c.infersFromProxies(input)
 	if c.touched == nil {
 		c.touched = map[string][]string{}
 		for _, entry := range c.entries {
@@ -281,17 +285,6 @@ func (c *comparer) anew(host string) bool {
 		}
 	}
 	return false
-}
-
-// podServices are the services that a pod's own proxy has inbound clusters of.
-func (c *comparer) podServices(pod object) []string {
-	for i := range c.pairs {
-		p := &c.pairs[i]
-		if p.head.Namespace == pod.namespace && slices.Contains(p.names, pod.name) {
-			return served(p.head)
-		}
-	}
-	return nil
 }
 
 // served are the services that a group's proxies have inbound clusters of.

@@ -8,20 +8,19 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
-// push tells what istiod sends because of the change: whom each input alone,
-// and whom all together, by the rules of istiod's version.
-func (c *comparer) push() {
-	p := &c.out.Push
-	var events []*event
+// events returns the event of each input that istiod watches, and the ambient update of all inputs together. Call it once.
+func (c *comparer) events() (events []*event, allUpdates ambientUpdate) {
 	updates, allUpdates := c.ambientUpdates()
+	hasZtunnel := slices.ContainsFunc(c.pairs, func(p pair) bool { return p.head.Kind == result.Ztunnel })
+	lacksZtunnel := !hasZtunnel && !c.everyIstiod(func(rules pushRules) bool { return !rules.hasAmbientIndex })
 	edits := effect.Edits(c.out)
 	for i := range edits {
 		e := c.eventOf(&edits[i])
 		if e == nil {
 			continue
 		}
-		if e.reconnect != "" && p.Reconnect == "" {
-			p.Reconnect = e.reconnect
+		if lacksZtunnel && (e.forced || slices.Contains(ambientKinds, e.kind)) {
+			c.infersFromProxies(edits[i].ID)
 		}
 		e.out.Input = edits[i].ID
 		e.ambient = updates[edits[i].ID]
@@ -29,9 +28,17 @@ func (c *comparer) push() {
 		events = append(events, e)
 	}
 	c.setInterest(events)
+	return events, allUpdates
+}
+
+// push tells what istiod sends because of the change: whom each input alone,
+// and whom all together, by the rules of istiod's version.
+func (c *comparer) push(events []*event, allUpdates ambientUpdate) {
+	p := &c.out.Push
 	var general []*event
 	sidecars := map[object][]*event{} // a Sidecar reaches only its own proxies, and waypoints
 	for _, e := range events {
+		p.Reconnect = cmp.Or(p.Reconnect, e.reconnect)
 		if e.kind == "Sidecar" {
 			sidecars[e.object] = []*event{e}
 		} else {
@@ -66,7 +73,6 @@ func (c *comparer) push() {
 		isListed[push.Input] = true
 		return isRepeated
 	})
-	c.later()
 }
 
 // pushPair counts what the proxies of a pair are sent. A proxy whose own pod

@@ -62,7 +62,12 @@ func (c *comparer) ambientUpdates() (byInput map[string]ambientUpdate, all ambie
 				named[0].namespace = namespaceOfPolicy(f.Resource)
 			}
 			all.add(f, named)
-			endpoints := c.ingressEvents(f, changes)
+			var endpoints []*event
+			if isSaved(f.base) || isSaved(f.head) {
+				c.markUnknownBindings(f, isService, named[0])
+			} else {
+				endpoints = c.ingressEvents(f, changes)
+			}
 			for _, input := range f.Inputs {
 				update := byInput[input]
 				update.add(f, named)
@@ -75,6 +80,19 @@ func (c *comparer) ambientUpdates() (byInput map[string]ambientUpdate, all ambie
 		changes.addWorkloadsOf(changedServices)
 	}
 	return byInput, all
+}
+
+// isSaved reports a resource without its message, as in a saved report.
+func isSaved(r *result.Resource) bool { return r != nil && r.Message == nil }
+
+// markUnknownBindings marks the causes of a changed service or waypoint pod, for which istiod also pushes related resources.
+func (c *comparer) markUnknownBindings(f *found, isService bool, source object) {
+	isWaypoint := func(p result.Proxy) bool {
+		return p.Kind == result.Waypoint && p.Namespace == source.namespace && p.Name == source.name
+	}
+	if isService || slices.ContainsFunc(c.base.Proxies, isWaypoint) || slices.ContainsFunc(c.head.Proxies, isWaypoint) {
+		c.markUnknownPush(lacksBindings, f.Inputs...)
+	}
 }
 
 // addWorkloadsOf adds the unchanged workloads that istiod resends with a service (Istio pilot/pkg/serviceregistry/ambient, index.Lookup).

@@ -47,9 +47,11 @@ func (c *comparer) isScoped(p *pair, kind string) bool {
 
 // dependsOnService is dependsOn for a change of the event's services.
 func (c *comparer) dependsOnService(p *pair, e *event) bool {
-	if serves(p, e) || p.head.Kind == result.Waypoint || c.exposesGateway(p, e.service) {
-		return true
-	}
+	return serves(p, e) || p.head.Kind == result.Waypoint || c.reachesService(p, e) || c.exposesGateway(p, e)
+}
+
+// reachesService reports whether the event's services are among the destinations of a pair's proxies.
+func (c *comparer) reachesService(p *pair, e *event) bool {
 	namespace := c.comparedNamespace(p, e)
 	isFiltered := p.head.Kind == result.Router && c.rulesOf(p).filtersGatewayClusters
 	// An AUTO_PASSTHROUGH server can reach every service (Istio PushContext.ServiceAttachedToGateway).
@@ -171,8 +173,13 @@ func serves(p *pair, e *event) bool {
 }
 
 // exposesGateway is like serves for gateways, which have no inbound clusters. A saved report does not show it.
-func (c *comparer) exposesGateway(p *pair, service object) bool {
-	if c.head.snapshot == nil || p.head.Kind != result.Router || service.kind != "Service" || service.namespace != p.head.Namespace {
+func (c *comparer) exposesGateway(p *pair, e *event) bool {
+	service := e.service
+	if p.head.Kind != result.Router || service.kind != "Service" || service.namespace != p.head.Namespace {
+		return false
+	}
+	if c.head.snapshot == nil {
+		c.markUnknownPush(lacksPods, e.out.Input)
 		return false
 	}
 	key := snapshot.Key{Kind: service.kind, Namespace: service.namespace, Name: service.name}

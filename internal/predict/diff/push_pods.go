@@ -48,20 +48,20 @@ func (r pushRules) tracks(pod *snapshot.Pod) bool {
 
 // pushesOwnProxy reports whether istiod sends the pod's proxy a full push.
 func (u *podUpdate) pushesOwnProxy(rules pushRules) bool {
-	if u.was == nil {
-		return true
-	}
-	return rules.tracks(u.is) && (u.isReplaced || u.isRelabeled || !rules.tracks(u.was))
+	return u.was != nil && rules.tracks(u.is) && (u.isReplaced || u.isRelabeled || !rules.tracks(u.was))
 }
 
 // resendsEndpoints reports whether istiod pushes the endpoints of all Services that select the pod, even if they are unchanged.
 func (u *podUpdate) resendsEndpoints(rules pushRules) bool {
-	return u.was == nil || u.isRelabeled && rules.tracks(u.was) && rules.tracks(u.is)
+	return u.isRelabeled && rules.tracks(u.was) && rules.tracks(u.is)
 }
 
 // podEvent completes the event of a changed Pod, and returns its description.
 func (c *comparer) podEvent(e *event, in *result.Input) string {
 	e.pod = c.podUpdateOf(e.object)
+	if e.pod.was == nil {
+		c.markUnknownPush(lacksPods, in.ID)
+	}
 	words := c.endpointsEvent(e, in)
 	if !c.everyIstiod(func(rules pushRules) bool { return !e.pod.resendsEndpoints(rules) }) {
 		e.hosts = c.withSelectingServices(e)
@@ -75,9 +75,6 @@ func (c *comparer) podEvent(e *event, in *result.Input) string {
 // withSelectingServices returns the hosts of an event, with the Services that select its pod after the change.
 // A Service that no longer selects the pod is pushed only for a change of its EndpointSlices.
 func (c *comparer) withSelectingServices(e *event) []string {
-	if e.pod.is == nil {
-		return distinct(append(c.podServices(e.object), e.hosts...))
-	}
 	hosts := sets.New(e.hosts...)
 	services := c.head.snapshot.In(e.object.cluster).Services
 	for i := range services {

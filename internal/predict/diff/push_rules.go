@@ -17,6 +17,7 @@ type pushRules struct {
 	skipsHiddenServices      bool
 	tracksUnreadyPods        bool
 	routesIngressToWaypoints bool
+	hasAmbientIndex          bool
 	plane                    *result.ControlPlane
 }
 
@@ -88,6 +89,7 @@ func pushRulesOf(plane *result.ControlPlane) pushRules {
 	rules.tracksUnreadyPods = behaviors.WorkloadHealth && (flags.SendUnhealthyEndpoints || flags.AutoSendUnhealthyEndpoints)
 	rules.filtersGatewayClusters = flags.FilterGatewayClusterConfig
 	rules.routesIngressToWaypoints = flags.IngressWaypointRouting
+	rules.hasAmbientIndex = flags.Ambient
 	rules.authorizesRoutes = flags.HTTPRouteAuth
 	rules.proxiesFetchJWKS = slices.Contains([]string{"hybrid", "true", "envoy"}, flags.RemoteJWKS)
 	rules.GatewayRoutesSkipClusters = rules.GatewayRoutesSkipClusters && !rules.filtersGatewayClusters

@@ -11,6 +11,9 @@ import (
 // EgressUnrestricted is the code of the gap for workloads that lose REGISTRY_ONLY by moving to ambient mode.
 const EgressUnrestricted result.GapCode = "egress-unrestricted"
 
+// UnknownPushCode marks an edit for which istiod might push more than the push cost shows.
+const UnknownPushCode result.GapCode = "unknown-pushes"
+
 // Unknown returns the gap for a part of a change whose effect is unknown. It keeps a check of requests from passing.
 // Acceptance files depend on the code and on the arguments of the message.
 func Unknown(code result.GapCode, object result.Ref, m Message) result.Gap {
