@@ -60,7 +60,8 @@ func podsNamed(g *global, m *audit.Mesh, name string) ([]result.Proxy, error) {
 	namespace := strings.TrimSuffix(strings.TrimSuffix(name, "*"), "/")
 	pods := slices.DeleteFunc(allPods(m, audit.Selection{Namespace: namespace}), func(p result.Proxy) bool {
 		isSystem := namespace == "" && p.Kind == result.Pod && (p.Namespace == "kube-system" || p.Namespace == m.Views[0].RootNamespace)
-		return isSystem || p.Idle && mayBeRetired(m, &p) || p.Kind == result.Waypoint
+		isRetired := p.Idle && mayBeRetired(m, &p)
+		return isSystem || isRetired || p.Kind == result.Waypoint
 	})
 	if len(pods) == 0 {
 		return nil, errors.New("no workload matches " + name)

@@ -48,7 +48,9 @@ func knownClientNotes(calls []*result.CallChange, most int) []textui.Note {
 // hasNoKnownClient reports whether only workloads send some failing requests, and nothing shows that any of them does.
 func hasNoKnownClient(calls []*result.CallChange) bool {
 	mayBeSent := func(c *result.CallChange) bool {
-		return hasKnownClient(c) || c.Presumed || len(c.MissingData) > 0 || c.From.Kind == result.Router || c.Call.ByProxy
+		mayHaveClient := c.Presumed || len(c.MissingData) > 0
+		isSentByProxy := c.From.Kind == result.Router || c.Call.ByProxy
+		return hasKnownClient(c) || mayHaveClient || isSentByProxy
 	}
 	return slices.ContainsFunc(calls, mightBeUnused) && !slices.ContainsFunc(calls, mayBeSent)
 }

@@ -197,8 +197,9 @@ func (f *File) parse(root *yaml.Node) error {
 	line := func(key string) int { return cmp.Or(fields[key], root).Line }
 	version := textOf(fields["apiVersion"])
 	fitsFirstVersion := fields["growth"] == nil && fields["edits"] == nil
+	isReadable := version == currentVersion || version == secondVersion || version == firstVersion && fitsFirstVersion
 	switch f.Reason = strings.Join(strings.Fields(textOf(fields["reason"])), " "); {
-	case version != currentVersion && version != secondVersion && (version != firstVersion || !fitsFirstVersion):
+	case !isReadable:
 		return errorAt(line("apiVersion"), "apiVersion must be %s", currentVersion)
 	case textOf(fields["kind"]) != kind:
 		return errorAt(line("kind"), "kind must be %s", kind)

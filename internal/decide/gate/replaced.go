@@ -39,7 +39,8 @@ func predecessors(added, removed []*result.OneSided) map[*result.OneSided]*resul
 	for _, a := range added {
 		for _, r := range removed {
 			isMoved := a.Workload != "" && a.Workload == r.Workload
-			if a.Kind == r.Kind && a.Cluster == r.Cluster && (a.Namespace == r.Namespace || isMoved) {
+			isComparable := a.Kind == r.Kind && a.Cluster == r.Cluster
+			if isComparable && (a.Namespace == r.Namespace || isMoved) {
 				distance := max(a.Bytes.Total-r.Bytes.Total, r.Bytes.Total-a.Bytes.Total)
 				pairs = append(pairs, pair{a, r, commonPrefixLength(a.Workload, r.Workload), distance})
 			}

@@ -31,7 +31,8 @@ func istiodMemoryGaps(base, head *snapshot.Snapshot, predicted *result.Audit) (g
 			}
 			for _, e := range estimates() {
 				overflows := slices.ContainsFunc(e.Cases, func(c result.Case) bool { return c.Verdict == result.WillNotFit })
-				if overflows && !e.External && e.Ref.Cluster == cluster && inventory.KeyOf(e.Ref) == key {
+				isEditedIstiod := !e.External && e.Ref.Cluster == cluster && inventory.KeyOf(e.Ref) == key
+				if overflows && isEditedIstiod {
 					gaps = append(gaps, istiodMemoryGap(&e))
 				}
 			}

@@ -39,7 +39,8 @@ type repairJob struct {
 // newRepairJob returns nil unless requests make a check fail. d can be nil.
 func newRepairJob(base, head *input.Mesh, o Options, d *result.Diff) *repairJob {
 	comparesMeshes := base.Snapshot != nil && head.Snapshot != nil
-	if d == nil || d.Result != result.GateFailed || len(o.Conditions) == 0 || o.IsProbe || !comparesMeshes {
+	failsCheck := d != nil && d.Result == result.GateFailed && len(o.Conditions) > 0
+	if !failsCheck || o.IsProbe || !comparesMeshes {
 		return nil
 	}
 	needs := repair.NeedsOf(d, gate.Blocks(o.Conditions))

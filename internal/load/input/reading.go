@@ -205,8 +205,9 @@ func (c *comparison) checkNames() error {
 	}
 	// With --on, flags such as --delete can describe the whole change.
 	namesFiles := c.Base != "" || c.Head != "" || c.Files()
-	if namesFiles && base.manifests() && head.manifests() && c.isEmpty(base.files) && c.isEmpty(head.files) &&
-		len(head.summary().IgnoredAdditions(base.summary())) == 0 { // their gaps explain why nothing was found
+	lacksResources := func(r *reading) bool { return r.manifests() && c.isEmpty(r.files) }
+	foundNothing := namesFiles && lacksResources(base) && lacksResources(head)
+	if foundNothing && len(head.summary().IgnoredAdditions(base.summary())) == 0 { // their gaps explain why nothing was found
 		return fmt.Errorf("no mesh resources found in %s or %s", base.label, head.label)
 	}
 	return nil

@@ -15,7 +15,8 @@ import (
 // excluded applies --exclude and the trial, and omits the new rivals.
 func (r *run) excluded(top, at source.Path) bool {
 	isNewRival := slices.ContainsFunc(r.rivals, func(one rival) bool { return one.isNew && one.path == at.String() })
-	return isNewRival || matchesAny(r.Exclude, top, at) || r.Trial.OmitsFiles() && slices.Contains(r.Trial.Files, at.String())
+	isOmittedByTrial := r.Trial.OmitsFiles() && slices.Contains(r.Trial.Files, at.String())
+	return isNewRival || isOmittedByTrial || matchesAny(r.Exclude, top, at)
 }
 
 // matchesAny applies patterns of --exclude. A pattern without a slash matches the last element. A pattern with a slash matches

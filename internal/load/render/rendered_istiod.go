@@ -116,7 +116,9 @@ func (c *Change) editedIstiod() *istiodEdit {
 }
 
 func isRenderedIstiod(doc source.Document) bool {
-	return doc.Kind == "Deployment" && weightOf(&doc) == weightControlPlane || doc.Kind == "ConfigMap" && istioConfigMap.Match(doc.Text)
+	isIstiodDeployment := doc.Kind == "Deployment" && weightOf(&doc) == weightControlPlane
+	isIstioConfigMap := doc.Kind == "ConfigMap" && istioConfigMap.Match(doc.Text)
+	return isIstiodDeployment || isIstioConfigMap
 }
 
 var (

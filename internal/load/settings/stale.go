@@ -85,7 +85,8 @@ func (c *comparison) lacks(v *Version, settingsFile, written string) bool {
 		}
 	}
 	_, err := fs.Stat(tree, name)
-	if !errors.Is(err, fs.ErrNotExist) || !fs.ValidPath(name) || path.IsAbs(written) || strings.Contains(written, "://") {
+	isOutsideTree := !fs.ValidPath(name) || path.IsAbs(written) || strings.Contains(written, "://")
+	if !errors.Is(err, fs.ErrNotExist) || isOutsideTree {
 		return false
 	}
 	matches, err := doublestar.Glob(tree, name) // reading reports "**" and braces, which must not pass for a deleted path
