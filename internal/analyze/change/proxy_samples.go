@@ -78,13 +78,12 @@ func selectionOfGroups(groups map[*result.DiffGroup]bool) audit.Selection {
 }
 
 // configsOf omits the groups whose proxy does not exist in a prediction.
-func configsOf(a *result.Audit, groups map[*result.DiffGroup]bool) map[*result.DiffGroup]proxyConfig {
+func configsOf(excerpt audit.Excerpt, groups map[*result.DiffGroup]bool) map[*result.DiffGroup]proxyConfig {
 	configs := map[*result.DiffGroup]proxyConfig{}
 	for g := range groups {
 		for _, name := range podNames(g) {
-			if proxy := a.Find(g.Namespace, name); proxy != nil {
-				group := a.GroupByID(proxy.Group)
-				configs[g] = proxyConfig{a.ScopeByID(group.Scope), group}
+			if resources := excerpt.Find(g.Namespace, name); resources != nil {
+				configs[g] = proxyConfig{resources}
 				break
 			}
 		}

@@ -5,14 +5,14 @@ import (
 	"sort"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 	"github.com/mesh-audit/mesh-audit/internal/results/xdslist"
 )
 
 // proxyConfig is the predicted configuration of one proxy. It is the zero value if the proxy does not exist.
-type proxyConfig struct {
-	scope *result.Scope
-	group *result.Group
-}
+type proxyConfig struct{ *audit.ProxyResources }
+
+func (p proxyConfig) exists() bool { return p.ProxyResources != nil }
 
 // resourceEffect is what one input does to the xDS resource, virtual host or filter chain of a change.
 type resourceEffect struct {
@@ -22,7 +22,7 @@ type resourceEffect struct {
 }
 
 func effectOn(c *result.Change, without, with proxyConfig) resourceEffect {
-	if without.group == nil || with.group == nil {
+	if !without.exists() || !with.exists() {
 		return resourceEffect{}
 	}
 	before, after := without.find(c.Type, c.Resource, c.Part), with.find(c.Type, c.Resource, c.Part)
@@ -53,9 +53,9 @@ type configItem struct {
 
 // find returns an entire resource if part is nil.
 func (p proxyConfig) find(xdsType, name string, part *string) (item configItem) {
-	resources := xdslist.FindAll(*p.group.Resources.Of(xdsType), name)
-	if !slices.Contains(*p.group.Without.Of(xdsType), name) {
-		resources = append(slices.Clip(resources), xdslist.FindAll(*p.scope.Resources.Of(xdsType), name)...)
+	resources := xdslist.FindAll(*p.Own.Of(xdsType), name)
+	if !slices.Contains(*p.Without.Of(xdsType), name) {
+		resources = append(slices.Clip(resources), xdslist.FindAll(*p.Shared.Of(xdsType), name)...)
 	}
 	for _, r := range resources {
 		if part == nil {
@@ -72,7 +72,7 @@ func (p proxyConfig) find(xdsType, name string, part *string) (item configItem) 
 }
 
 func (p proxyConfig) sizeOf(xdsType string, r *result.Resource) int64 {
-	for _, resized := range *p.group.Resized.Of(xdsType) {
+	for _, resized := range *p.Resized.Of(xdsType) {
 		if resized.Name == r.Name {
 			return resized.Bytes
 		}

@@ -110,6 +110,7 @@ func (p *batch) prepare(view *mesh.View, o *Options) {
 		scoper.OmitEgressReasons()
 	}
 	p.builder = xds.New(view, scoper, p.rec)
+	p.builder.Only(o.only)
 	if p.usesWorker {
 		p.builder.UseWorker()
 	}

@@ -58,6 +58,9 @@ func New(view *mesh.View, scoper *scope.Scoper, rec *scope.Recorder) *Builder {
 // Names, bytes and what they are for are the same.
 func (b *Builder) Brief() { b.run.Brief = true }
 
+// Only limits the outbound resources; see run.Run.Only.
+func (b *Builder) Only(names map[string]bool) { b.run.Only = names }
+
 // ShareRoutes makes the builder set SharedParts and Overrides instead of Parts in the route configurations of sidecars.
 func (b *Builder) ShareRoutes() { b.run.SharesRoutes = true }
 

@@ -40,6 +40,9 @@ func (b *Builder) routesOf(sh *shared, s *scope.Scope, p *mesh.Proxy, names []st
 	var divided, others []*result.Resource
 	var fans []*run.Fan
 	for _, name := range names {
+		if b.run.Omits(name) && !patchesRoutes(b.patcher.For(p)) {
+			continue
+		}
 		r := build(s, p, name)
 		if r == nil {
 			continue

@@ -107,6 +107,7 @@ func (b *Builder) newWorker() *Builder {
 	w := New(b.run.View, scope.NewScoper(b.run.View, rec), rec)
 	w.run.Brief, w.run.Digests, w.run.Retain, w.run.Pool = b.run.Brief, b.run.Digests, b.run.Retain, b.run.Pool
 	w.run.Attribute = b.run.Attribute
+	w.run.Only = b.run.Only
 	w.ShareWith(b)
 	w.ReuseInbound(b)
 	return w

@@ -84,6 +84,8 @@ func (cb *clusterBuilder) serviceClusters(s *scope.Scope, svc *scope.Service, sh
 	switch {
 	case svc.Service == nil, sniDNAT && svc.External:
 		return nil
+	case cb.Omits(svc.Host) && len(cb.patches.Of(networking.EnvoyFilter_CLUSTER)) == 0: // a patch can rename a cluster
+		return nil
 	case svc.Resolution == mesh.Alias && !sniDNAT:
 		cb.Rec.Excluded(svc.Host, result.Reason{Rule: "CDS-3", Object: svc.Ref, Field: "spec.externalName",
 			Text: "an ExternalName Service is only an alias for another host, so it has no cluster of its own"})

@@ -27,6 +27,11 @@ func (o *outboundBuilder) build(e *listenerEntry) *Listener {
 	if o.ExclusionsOnly && !o.patches.RemovesFromListeners() {
 		return outline(e)
 	}
+	if o.Only != nil && o.Omits(listenerName(e.bind.primary(), e.port.Number)) && !o.patchesNames() {
+		l := outline(e)
+		l.OwnAddress = e.ownAddress
+		return l
+	}
 	built := o.builtFor(e)
 	if built.name == "" {
 		return nil
@@ -50,6 +55,12 @@ func (o *outboundBuilder) build(e *listenerEntry) *Listener {
 		built.inScopes[use] = out
 	}
 	return out
+}
+
+// patchesNames reports whether an EnvoyFilter can change the name of a listener, or the route configurations that it refers to.
+func (o *outboundBuilder) patchesNames() bool {
+	return len(o.patches.Of(networking.EnvoyFilter_LISTENER))+len(o.patches.Of(networking.EnvoyFilter_FILTER_CHAIN))+
+		len(o.patches.Of(networking.EnvoyFilter_NETWORK_FILTER)) > 0
 }
 
 // outline returns a listener with only its name and the names of its route configurations.

@@ -28,6 +28,9 @@ type Run struct {
 	SharesRoutes bool
 	// ExclusionsOnly skips the work that cannot add to the exclusions of Rec. The resources are then incomplete.
 	ExclusionsOnly bool
+	// Only has the names of the listeners and route configurations, and the hosts of the clusters, that the caller reads.
+	// The other outbound resources can be missing or empty, so sums are wrong. It is nil for a complete prediction.
+	Only map[string]bool
 	// Attribute sets the Contributions of each resource.
 	Attribute bool
 	// Retain sets the Message of each resource.
@@ -40,6 +43,9 @@ type Run struct {
 	Gaps []result.Gap // what could not be modelled
 	Fans FanIndex
 }
+
+// Omits reports whether the caller reads no resource for a name or host.
+func (r *Run) Omits(name string) bool { return r.Only != nil && !r.Only[name] }
 
 // Size measures a message, in bytes.
 func (r *Run) Size(m proto.Message) int64 {
