@@ -12,6 +12,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/analyze/access"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/blame"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/resource/edits"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
@@ -128,6 +129,10 @@ func (f *causeFinder) hold(v *verdict) bool {
 	v.blamed = blamed{suspects: distinct(slices.Concat(paths.ids, sample.suspects)), shared: paths.ids}
 	isUnambiguous := sample.fewest+len(paths.ids) == 1 && sample.most+len(paths.ids) == 1
 	searched, deferred := sample.tested, sample.untested
+	isRepair := v.category == fixed && v.lostProtection == ""
+	if isRepair && !f.isSmall && !edits.NoShortcuts { // with 360 nodes, the other clients take 15% of the CPU time of a new Service's diff
+		searched = searched[:sample.lists]
+	}
 	canRetest := f.retests[v.category] < maxRetests
 	isAffordable := f.probes[v.category] < maxProbes
 	if !isAffordable && canRetest && len(deferred) > 0 { // a search for one client probably finds the repair for all
@@ -190,6 +195,7 @@ func namespacesOf(client *reach.Client) []string {
 type clientSample struct {
 	clients      reach.Set
 	tested       []*reach.Client
+	lists        int             // so many of the tested clients come first, and each has another list of own suspects
 	untested     []*reach.Client // one for each further list of own suspects
 	suspects     []string        // of all clients
 	fewest, most int             // own suspects of a client
@@ -238,6 +244,7 @@ func (f *causeFinder) newSample(clients reach.Set) *clientSample {
 		s.fewest = min(s.fewest, len(own))
 		s.most = max(s.most, len(own))
 	}
+	s.lists = len(s.tested)
 	s.tested = append(s.tested, others[:min(len(others), maxTestedClients-len(s.tested))]...)
 	s.suspects = distinct(s.suspects)
 	s.differs = len(lists) > 1
@@ -270,12 +277,12 @@ func (f *causeFinder) test(ctx context.Context) (verdicts []*verdict) {
 	maps.Copy(f.retested, f.namespaces)
 	revert := f.reverter(ids, f.namespaces)
 	revertWidely := f.reverter(ids, f.retested)
-	edits := blame.Change[*revertedMesh]{
+	change := blame.Change[*revertedMesh]{
 		Inputs: inSearchOrder(f.diff().Inputs), Implied: renamed,
 		Revert:         func(reverted []string) *revertedMesh { return revert(renamed.complete(reverted)) },
 		RevertDeferred: func(reverted []string) *revertedMesh { return revertWidely(renamed.complete(reverted)) },
 	}
-	for i, answer := range blame.Find(ctx, edits, failures, f.budget()) {
+	for i, answer := range blame.Find(ctx, change, failures, f.budget()) {
 		b := &f.held[i].blamed
 		answer.Causes = slices.DeleteFunc(renamed.complete(answer.Causes), func(id string) bool { // a successor can serve another host
 			return !slices.Contains(answer.Causes, id) && !slices.Contains(b.suspects, id)
