@@ -21,6 +21,8 @@ type configCache struct {
 	audit  *result.Audit            // nil if there is none, or if it has no messages
 	groups map[string]*result.Group // by ID
 	scopes map[string]*result.Scope // by ID
+	// sameOutbound has an audited proxy for a stand-in; see shareOutbound.
+	sameOutbound map[*mesh.Proxy]*mesh.Proxy
 
 	builders map[*mesh.View]*configBuilder
 	envoys   map[any]*lazyEnvoy                                   // by the key from source
@@ -50,6 +52,7 @@ func newConfigCache(audit *result.Audit) configCache {
 		return c
 	}
 	c.audit, c.groups, c.scopes = audit, map[string]*result.Group{}, map[string]*result.Scope{}
+	c.sameOutbound = map[*mesh.Proxy]*mesh.Proxy{}
 	c.fixed = map[xdslist.Key[*result.Resource]][]*result.Resource{}
 	for i := range audit.Groups {
 		c.groups[audit.Groups[i].ID] = &audit.Groups[i]
@@ -76,6 +79,9 @@ func (c *configCache) builder(view *mesh.View) *configBuilder {
 // source returns a key that proxies with the same configuration share, and a function that
 // returns the configuration.
 func (c *configCache) source(proxy *mesh.Proxy, inbound bool) (key any, load func() result.Resources) {
+	if other := c.sameOutbound[proxy]; other != nil && !inbound {
+		proxy = other
+	}
 	if c.audit != nil {
 		if audited := c.audit.Find(proxy.Namespace, proxy.QualifiedName()); audited != nil {
 			group := c.groups[audited.Group]
