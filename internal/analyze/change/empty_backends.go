@@ -63,6 +63,7 @@ func (a *Analysis) tryWithEndpoints(ctx context.Context) error {
 	edited := a.editedHosts()
 	trial := *a
 	trial.edited = edits.List{} // the audits lack the new endpoints
+	trial.omitsDoubts = !edits.NoShortcuts
 	for side, network := range a.networks {
 		snap := ready[side]
 		if len(empty) > 0 {
@@ -73,6 +74,7 @@ func (a *Analysis) tryWithEndpoints(ctx context.Context) error {
 	}
 	skippedHosts := map[string]bool{}
 	findings, gaps, err := trial.compare(ctx, trial.networks[reach.Head], withCauses, "checking Services without endpoints", reach.Options{
+		Earlier: a.comparison,
 		Only: func(d *reach.Destination) bool {
 			gainsEndpoints := unready.mayServe(d) || empty.has(d.Request.Host)
 			if gainsEndpoints && edited.mayServe(d) {
@@ -83,6 +85,9 @@ func (a *Analysis) tryWithEndpoints(ctx context.Context) error {
 		},
 	})
 	if err == nil && checksReadiness {
+		for host, isRepeated := range trial.comparison.Repeated {
+			skippedHosts[host] = skippedHosts[host] || isRepeated
+		}
 		a.dependsOnReadiness, err = a.differsOnceReady(ctx, &trial, skippedHosts, findings, gaps)
 		hidesFailure := slices.ContainsFunc(findings, func(f *finding) bool { return movesToEmptyService(f, empty) })
 		a.dependsOnReadiness = a.dependsOnReadiness || hidesFailure || trial.canRepairMore(known)

@@ -16,8 +16,14 @@ import (
 type Check struct {
 	// Blocks reports whether a changed request can keep the check from passing.
 	Blocks func(*result.CallChange) bool
-	// OnlyRequests is false if proxy configuration, lint findings or the rollout order also matter.
+	// OnlyRequests is false if lint findings, the rollout order or the proxy configuration, apart from its size, also matter.
 	OnlyRequests bool
+}
+
+// Dependence says what can be different once all pods are ready.
+type Dependence struct {
+	Check bool // the problems that the Check finds
+	Sizes bool // the growth of the proxy configuration; unknown if Check is true
 }
 
 // readySnapshots returns both meshes after their unready pods have become ready, if that can matter to a check.
@@ -42,7 +48,11 @@ func (a *Analysis) findUnreadyBackends(ready [2]*snapshot.Snapshot) *backends {
 		}
 	}
 	a.addDependents(b)
-	a.dependsOnReadiness = hasNewProxy && !a.options.check.OnlyRequests || a.editsConcern(b)
+	a.sizesDependOnReadiness = hasNewProxy || a.editsConcern(b, false)
+	a.dependsOnReadiness = a.sizesDependOnReadiness
+	if a.options.check.OnlyRequests {
+		a.dependsOnReadiness = a.editsConcern(b, true)
+	}
 	return b
 }
 
@@ -66,12 +76,12 @@ func isConnected(pod *snapshot.Pod) bool { return len(pod.IPs) > 0 && !pod.Termi
 
 // editsConcern reports whether the change edits the unready pods' own namespace or hosts, or the whole mesh.
 // Many checks other than tracing read such edits. Sidecars, HTTP routes and security policies matter only through requests.
-func (a *Analysis) editsConcern(b *backends) bool {
+func (a *Analysis) editsConcern(b *backends, onlyRequests bool) bool {
 	isTraced := map[string]bool{} // by input
 	for _, in := range a.edits() {
 		ref := in.Ref()
 		affectsOnlyRequests := ref.Kind == "Sidecar" || edits.KeptBy[ref.Kind].Has(edits.Topology|edits.Routes)
-		isTraced[in.ID] = affectsOnlyRequests && a.options.check.OnlyRequests
+		isTraced[in.ID] = affectsOnlyRequests && onlyRequests
 		isNear := b.namespaces[ref.Namespace] || ref.Namespace == ""
 		if isSetting(&in) || isNear && !isTraced[in.ID] && edits.KeptBy[ref.Kind] != edits.ByRoute {
 			return true

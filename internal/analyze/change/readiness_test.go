@@ -36,7 +36,7 @@ func lostRequests(t *testing.T, base, head *snapshot.Snapshot) (lost []string, d
 		}
 	}
 	slices.Sort(lost)
-	return lost, depends
+	return lost, depends.Check
 }
 
 func TestOnlyChangesThatReachAnUnreadyPodDependOnIt(t *testing.T) {
@@ -70,6 +70,12 @@ func TestOnlyChangesThatReachAnUnreadyPodDependOnIt(t *testing.T) {
 	}
 	store := meshtest.Object("Service", "b/store", "clusterIP: None", "selector: {app: down}", "ports: [{port: 9200}]")
 	brokenStore := meshtest.Object("VirtualService", "b/store", "hosts: [store]", "http: [{route: [{destination: {host: missing}}]}]")
+	// The endpoint of this host is the unready pod's Service, although no route or full name says so.
+	entry := func(endpoint string) string {
+		return meshtest.Namespaces("ext") + meshtest.Object("ServiceEntry", "ext/partner", "hosts: [partner.example.com]", "resolution: DNS",
+			"ports: [{name: http, number: 80, protocol: HTTP}]", "endpoints: [{address: "+endpoint+"}]")
+	}
+	everything, onlyServices := sidecar("'*/*'"), sidecar("a/*, b/*")
 	for name, test := range map[string]struct {
 		before, after string
 		depends       bool
@@ -82,6 +88,8 @@ func TestOnlyChangesThatReachAnUnreadyPodDependOnIt(t *testing.T) {
 		"broken route of a pending client":   {before: pending, after: pending + private, depends: true},
 		"Sidecar that keeps it":              {before: sidecar("'*/*'"), after: sidecar("a/*, b/*")},
 		"Sidecar that drops it":              {before: sidecar("'*/*'"), after: sidecar("a/*"), depends: true},
+		"Sidecar that drops an outside host": {before: entry("example.org") + everything, after: entry("example.org") + onlyServices},
+		"Sidecar that drops a host for it":   {before: entry("down.b") + everything, after: entry("down.b") + onlyServices, depends: true},
 		"timeout for the pod":                {before: idle, after: idle + timeout},
 		"route to an idle Service instead":   {before: idle + route("web", down), after: idle + route("web", "idle"), depends: true},
 		"harmless policy for the mesh":       {after: meshtest.Object("AuthorizationPolicy", "istio-system/allow", "rules: [{}]")},

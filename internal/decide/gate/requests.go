@@ -22,8 +22,10 @@ func Access(r *result.AccessReport) result.GateResult {
 }
 
 // NeedsOnlyRequests reports whether no condition reads the proxy configuration, the lint findings or the rollout order.
+// It ignores SizeLimits.
 func NeedsOnlyRequests(conditions []Condition) bool {
 	return !NeedsVerifiedOrder(conditions) && !slices.ContainsFunc(conditions, func(c Condition) bool {
-		return c.text == "any" || c.subject != requests && c.text != "never"
+		readsOthers := c.subject != requests && !c.limitsSize() && c.text != "never"
+		return readsOthers || c.text == "any"
 	})
 }

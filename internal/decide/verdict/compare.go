@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"k8s.io/apimachinery/pkg/util/sets"
-
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/explain"
@@ -18,7 +16,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/lib/background"
 	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 	"github.com/mesh-audit/mesh-audit/internal/load/input"
-	"github.com/mesh-audit/mesh-audit/internal/load/overlay"
 	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
 	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 	"github.com/mesh-audit/mesh-audit/internal/predict/diff"
@@ -26,51 +23,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
 )
-
-// compareWhenReady keeps a temporary outage from deciding the verdict. Unless that matters, it returns the comparison of the meshes
-// as they are, whose sizes equal istiod's.
-func (o Options) compareWhenReady(ctx context.Context, base, head *input.Mesh) (*result.Diff, error) {
-	current, dependsOnReadiness, err := o.compareAsIs(ctx, base, head)
-	if err != nil || base.Snapshot == nil || head.Snapshot == nil {
-		return current, err
-	}
-	if !dependsOnReadiness && o.isSettled(current) && !edits.NoShortcuts {
-		return current, nil
-	}
-	readyBase, readyHead := *base, *head
-	readyBase.Snapshot, readyHead.Snapshot = overlay.AssumeReady(base.Snapshot, head.Snapshot)
-	if readyBase.Snapshot == base.Snapshot {
-		return current, nil
-	}
-	recovered, _, err := o.compareAsIs(ctx, &readyBase, &readyHead)
-	if err != nil {
-		return nil, err
-	}
-	if o.resultOf(recovered) != o.resultOf(current) || gate.FailingRequests(recovered) != gate.FailingRequests(current) {
-		warnOfTemporaryFailures(recovered, current)
-		return recovered, nil
-	}
-	return current, nil
-}
-
-// warnOfTemporaryFailures names the hosts that the change breaks only for as long as some pods are not ready.
-func warnOfTemporaryFailures(recovered, current *result.Diff) {
-	fails := func(c *result.CallChange) bool { return c.Fate == result.CallFails }
-	hosts := sets.List(gate.Hosts(current, fails).Difference(gate.Hosts(recovered, fails)))
-	if len(hosts) > 0 {
-		text := "After this change, requests to " + textui.Examples(hosts, 3) + " fail until their pods are ready."
-		recovered.Warnings = append(recovered.Warnings, result.Warning{Text: text})
-	}
-}
-
-// isSettled is false if the outage itself can be the reason for a result, as it can for a gap, a lint finding or an unreachable route.
-func (o Options) isSettled(d *result.Diff) bool {
-	outcome := o.resultOf(d)
-	if len(o.Conditions) == 0 { // any difference decides
-		return outcome != result.GateIncomplete && (d.Summary.Changed+d.Summary.AssumedGatewaysChanged > 0 || len(d.Inputs) == 0)
-	}
-	return outcome == result.GatePassed || outcome == result.GateFailed && gate.FailingRequests(d.Unaccepted()) > 0
-}
 
 func (o Options) check() *change.Check {
 	blocks := gate.Blocks(o.Conditions)
@@ -87,13 +39,13 @@ func (o Options) resultOf(d *result.Diff) result.GateResult {
 }
 
 // compareAsIs collects the facts about the selected proxies of two meshes, and marks those that are accepted.
-func (o Options) compareAsIs(ctx context.Context, base, head *input.Mesh) (_ *result.Diff, dependsOnReadiness bool, _ error) {
-	before, after, err := o.predict(base, head)
+func (o Options) compareAsIs(ctx context.Context, base, head *input.Mesh) (_ *result.Diff, dependence change.Dependence, _ error) {
+	before, after, err := o.predict(base, head, withMessages)
 	if err != nil {
-		return nil, false, err
+		return nil, dependence, err
 	}
 	if o.Filter != "" && len(before.Audit.Proxies)+len(after.Audit.Proxies) == 0 {
-		return nil, false, fmt.Errorf("%w in %s or %s matches %s", ErrNoProxy, base.Label, head.Label, o.Filter)
+		return nil, dependence, fmt.Errorf("%w in %s or %s matches %s", ErrNoProxy, base.Label, head.Label, o.Filter)
 	}
 	seen := o.Sides.Traffic
 	if seen != nil && before.Mesh != nil && after.Mesh != nil {
@@ -112,12 +64,12 @@ func (o Options) compareAsIs(ctx context.Context, base, head *input.Mesh) (_ *re
 		options.Unselected = func() (change.Side, change.Side, error) { return o.predictUnselected(base, head) }
 	}
 	options.Explain = func(calls []result.CallChange) []result.Gap { return explain.Failures(after.Mesh, after.Audit, calls) }
-	d, dependsOnReadiness, err := change.DiffForCheck(ctx, before.Side, after.Side, o.check(), options)
+	d, dependence, err := change.DiffForCheck(ctx, before.Side, after.Side, o.check(), options)
 	if err == nil && gate.NeedsVerifiedOrder(o.Conditions) {
 		err = change.VerifyOrder(ctx, before.Side, after.Side, d, options)
 	}
 	if err != nil {
-		return nil, false, err
+		return nil, dependence, err
 	}
 	linted := *d // lint supplies nothing but its findings
 	o.Progressf("running lint rules")
@@ -130,13 +82,18 @@ func (o Options) compareAsIs(ctx context.Context, base, head *input.Mesh) (_ *re
 	d.Gaps = append(d.Gaps, gate.MemoryGaps(d)...)
 	d.Gaps = append(d.Gaps, istiodMemoryGaps(base.Snapshot, head.Snapshot, after.Audit)...)
 	o.relaxSuspectedMistakes(d)
-	d.Overruns = gate.Overruns(d, o.Conditions)
-	d.Budget = gate.BudgetOf(d, after.Audit, o.Conditions)
-	o.applyAccepted(d, head)
+	o.addOverruns(d, head, after.Audit)
 	if d.LargeGrowth == nil && len(d.Overruns) > 0 {
 		d.ExcessGrowth = diff.GrowthOf(d, after.Audit, gate.InOpenOverrun(d))
 	}
-	return d, dependsOnReadiness, nil
+	return d, dependence, nil
+}
+
+// addOverruns also marks all results that are accepted.
+func (o Options) addOverruns(d *result.Diff, head *input.Mesh, predicted *result.Audit) {
+	d.Overruns = gate.Overruns(d, o.Conditions)
+	d.Budget = gate.BudgetOf(d, predicted, o.Conditions)
+	o.applyAccepted(d, head)
 }
 
 // relaxSuspectedMistakes turns the gaps that only "unreachable" depends on into warnings, if the check lacks that condition.
@@ -177,10 +134,19 @@ type side struct {
 	computed *audit.Computation // nil for a saved report
 }
 
+// retention says whether a prediction keeps the Envoy messages, which only tracing and lint need.
+type retention bool
+
+const (
+	withMessages    retention = true
+	withoutMessages retention = false
+)
+
 // predict computes the proxy configuration of both meshes. The head reuses what the change cannot affect.
-func (o Options) predict(base, head *input.Mesh) (before, after side, err error) {
+func (o Options) predict(base, head *input.Mesh, retained retention) (before, after side, err error) {
 	options := audit.Options{
-		Select: o.Select, WithZtunnels: true, Details: true, SharedRoutes: true, BriefReasons: true, Messages: true, Watch: lint.Watched,
+		Select: o.Select, WithZtunnels: true, Details: true, SharedRoutes: true, BriefReasons: true,
+		Messages: retained == withMessages, Watch: lint.Watched, Listeners: o.listeners,
 	}
 	err = errors.Join(alignUnmaskedReport(base.Report, head, options), alignUnmaskedReport(head.Report, base, options))
 	if err != nil {
@@ -220,7 +186,8 @@ func (o Options) predict(base, head *input.Mesh) (before, after side, err error)
 func (o Options) predictUnselected(base, head *input.Mesh) (_, _ change.Side, _ error) {
 	o.Select = audit.Selection{}
 	o.Progressf = func(string, ...any) {}
-	before, after, err := o.predict(base, head)
+	o.listeners = nil // they have messages
+	before, after, err := o.predict(base, head, withoutMessages)
 	return before.Side, after.Side, err
 }
 

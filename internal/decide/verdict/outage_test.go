@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -91,4 +92,29 @@ func TestIdleAmbientServerWithServerMetrics(t *testing.T) {
 		t.Fatal(err)
 	}
 	checkSummary(t, "denial of an observed client", summarize(runPlan(t, r, PlanOptions{})), "failed")
+}
+
+// A headless Service adds a listener of about 300 bytes for each pod with an address, so Pending pods understate its size.
+func TestPendingPodsHideNoGrowth(t *testing.T) {
+	t.Chdir(t.TempDir())
+	pending, running := shop+meshtest.Namespaces("data"), shop+meshtest.Namespaces("data")
+	for i := range 30 {
+		address := fmt.Sprint("192.0.2.", i+1)
+		pod := strings.Replace(meshtest.UnreadyPod("data/store", address), "name: store,", fmt.Sprintf("name: store-%d,", i), 1)
+		pending += strings.Replace(pod, "Running, podIP: "+address, "Pending", 1)
+		running += strings.Replace(pod, `"False"`, `"True"`, 1)
+	}
+	headless := meshtest.Object("Service", "data/store", "clusterIP: None", "selector: {app: store}", "ports: [{name: tcp, port: 9042}]")
+	importing := func(hosts string) string {
+		return headless + meshtest.Object("Sidecar", "shop/default", "egress: [{hosts: ["+hosts+"]}]")
+	}
+	for limit, want := range map[string]string{"bytes>100B": "failed", "bytes>4kB": "failed", "bytes>1MB": "passed"} {
+		for name, base := range map[string]string{"pending": pending, "running": running} {
+			files{"old.yaml": base + importing("./*"), "new.yaml": base + importing("./*, data/*")}.write(t)
+			r := settings.Request{NoFile: true}
+			r.Sides.Base, r.Sides.Head = "old.yaml", "new.yaml"
+			r.FailOn = []string{limit}
+			checkSummary(t, name+" pods, "+limit, summarize(runPlan(t, r, PlanOptions{})), want)
+		}
+	}
 }

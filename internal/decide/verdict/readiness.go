@@ -1,0 +1,88 @@
+package verdict
+
+import (
+	"context"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/change"
+	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
+	"github.com/mesh-audit/mesh-audit/internal/load/input"
+	"github.com/mesh-audit/mesh-audit/internal/load/overlay"
+	"github.com/mesh-audit/mesh-audit/internal/resource/edits"
+)
+
+// compareWhenReady keeps a temporary outage from deciding the verdict. Unless that matters, it returns the comparison of the meshes
+// as they are, whose sizes equal istiod's.
+func (o Options) compareWhenReady(ctx context.Context, base, head *input.Mesh) (*result.Diff, error) {
+	current, dependence, err := o.compareAsIs(ctx, base, head)
+	if err != nil || base.Snapshot == nil || head.Snapshot == nil {
+		return current, err
+	}
+	keepsRequests := !dependence.Check && !edits.NoShortcuts
+	if keepsRequests && o.isSettled(current, dependence) {
+		return current, nil
+	}
+	readyBase, readyHead := *base, *head
+	readyBase.Snapshot, readyHead.Snapshot = overlay.AssumeReady(base.Snapshot, head.Snapshot)
+	if readyBase.Snapshot == base.Snapshot {
+		return current, nil
+	}
+	o.listeners = nil // they depend on the pods
+	if keepsRequests {
+		isConfirmed, err := o.sizesConfirm(current, &readyBase, &readyHead)
+		if err != nil || isConfirmed {
+			return current, err
+		}
+	}
+	recovered, _, err := o.compareAsIs(ctx, &readyBase, &readyHead)
+	if err != nil {
+		return nil, err
+	}
+	if o.resultOf(recovered) != o.resultOf(current) || gate.FailingRequests(recovered) != gate.FailingRequests(current) {
+		warnOfTemporaryFailures(recovered, current)
+		return recovered, nil
+	}
+	return current, nil
+}
+
+// isSettled is false if the outage itself can be the reason for a result, as it can for a gap, a lint finding, an unreachable route
+// or a size.
+func (o Options) isSettled(d *result.Diff, dependence change.Dependence) bool {
+	outcome := o.resultOf(d)
+	if len(o.Conditions) == 0 { // any difference decides
+		return outcome != result.GateIncomplete && (d.Summary.Changed+d.Summary.AssumedGatewaysChanged > 0 || len(d.Inputs) == 0)
+	}
+	if outcome == result.GatePassed {
+		return !dependence.Sizes || len(gate.SizeLimits(o.Conditions)) == 0
+	}
+	return outcome == result.GateFailed && gate.FailingRequests(d.Unaccepted()) > 0
+}
+
+// sizesConfirm reports whether the size limits alone give the result of a comparison, both for its meshes and for the ready ones.
+// It traces no requests. With 360 nodes, that saves a third of the CPU time of a new Service's diff.
+func (o Options) sizesConfirm(current *result.Diff, readyBase, readyHead *input.Mesh) (bool, error) {
+	limits, outcome := gate.SizeLimits(o.Conditions), o.resultOf(current)
+	if len(limits) == 0 || outcome == result.GateIncomplete || gate.Decide(current, limits).Result != outcome {
+		return false, nil
+	}
+	before, after, err := o.predict(readyBase, readyHead, withoutMessages)
+	if err != nil {
+		return false, err
+	}
+	sizes := change.CompareConfig(before.Side, after.Side)
+	o.addOverruns(sizes, readyHead, after.Audit)
+	return gate.Decide(sizes, limits).Result == outcome, nil
+}
+
+// warnOfTemporaryFailures names the hosts that the change breaks only for as long as some pods are not ready.
+func warnOfTemporaryFailures(recovered, current *result.Diff) {
+	fails := func(c *result.CallChange) bool { return c.Fate == result.CallFails }
+	hosts := sets.List(gate.Hosts(current, fails).Difference(gate.Hosts(recovered, fails)))
+	if len(hosts) > 0 {
+		text := "After this change, requests to " + textui.Examples(hosts, 3) + " fail until their pods are ready."
+		recovered.Warnings = append(recovered.Warnings, result.Warning{Text: text})
+	}
+}
