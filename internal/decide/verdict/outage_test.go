@@ -108,13 +108,24 @@ func TestPendingPodsHideNoGrowth(t *testing.T) {
 	importing := func(hosts string) string {
 		return headless + meshtest.Object("Sidecar", "shop/default", "egress: [{hosts: ["+hosts+"]}]")
 	}
-	for limit, want := range map[string]string{"bytes>100B": "failed", "bytes>4kB": "failed", "bytes>1MB": "passed"} {
+	check := func(base, limit string) (*Outcome, error) {
+		files{"old.yaml": base + importing("./*"), "new.yaml": base + importing("./*, data/*")}.write(t)
+		r := settings.Request{NoFile: true}
+		r.Sides.Base, r.Sides.Head = "old.yaml", "new.yaml"
+		r.FailOn = []string{limit}
+		return runPlan(t, r, PlanOptions{})
+	}
+	measured, err := check(running, "lost")
+	if err != nil {
+		t.Fatal(err)
+	}
+	before := measured.Checks[0].Report.Groups[0].BaseBytes.Total
+	for limit, want := range map[string]string{
+		"bytes>100B": "failed", "bytes>4kB": "failed", "bytes>1MB": "passed",
+		"size>100B": "failed", fmt.Sprintf("size>%dB", before+4000): "failed", "size>1MB": "passed",
+	} {
 		for name, base := range map[string]string{"pending": pending, "running": running} {
-			files{"old.yaml": base + importing("./*"), "new.yaml": base + importing("./*, data/*")}.write(t)
-			r := settings.Request{NoFile: true}
-			r.Sides.Base, r.Sides.Head = "old.yaml", "new.yaml"
-			r.FailOn = []string{limit}
-			checkSummary(t, name+" pods, "+limit, summarize(runPlan(t, r, PlanOptions{})), want)
+			checkSummary(t, name+" pods, "+limit, summarize(check(base, limit)), want)
 		}
 	}
 }

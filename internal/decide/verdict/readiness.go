@@ -61,22 +61,6 @@ func (o Options) isSettled(d *result.Diff, dependence change.Dependence) bool {
 	return outcome == result.GateFailed && gate.FailingRequests(d.Unaccepted()) > 0
 }
 
-// sizesConfirm reports whether the size limits alone give the result of a comparison, both for its meshes and for the ready ones.
-// It traces no requests. With 360 nodes, that saves a third of the CPU time of a new Service's diff.
-func (o Options) sizesConfirm(current *result.Diff, readyBase, readyHead *input.Mesh) (bool, error) {
-	limits, outcome := gate.SizeLimits(o.Conditions), o.resultOf(current)
-	if len(limits) == 0 || outcome == result.GateIncomplete || gate.Decide(current, limits).Result != outcome {
-		return false, nil
-	}
-	before, after, err := o.predict(readyBase, readyHead, withoutMessages)
-	if err != nil {
-		return false, err
-	}
-	sizes := change.CompareConfig(before.Side, after.Side)
-	o.addOverruns(sizes, readyHead, after.Audit)
-	return gate.Decide(sizes, limits).Result == outcome, nil
-}
-
 // warnOfTemporaryFailures names the hosts that the change breaks only for as long as some pods are not ready.
 func warnOfTemporaryFailures(recovered, current *result.Diff) {
 	fails := func(c *result.CallChange) bool { return c.Fate == result.CallFails }
