@@ -114,6 +114,21 @@ func TestRepairKeepsDenialsOfRenamedAccount(t *testing.T) {
 	expectText(t, failedReport(t, byCondition+worker, byCondition+renamed), `would also open other access`, `!To keep`)
 }
 
+func TestRepairedRenameHasNoWarning(t *testing.T) {
+	worker := workerCalling("http://stock.data")
+	renamed := strings.Replace(worker, "serviceAccountName: worker", "serviceAccountName: jobs", 1)
+	allowing := func(accounts ...string) string {
+		principals := "cluster.local/ns/shop/sa/" + strings.Join(accounts, ", cluster.local/ns/shop/sa/")
+		return registryOnlyMesh + stockPolicy("{from: [{source: {principals: ["+principals+"]}}]}")
+	}
+	status, output := diffManifests(t, allowing("worker")+worker, allowing("worker", "jobs")+renamed, "--fail-on", "lost,finding")
+	if status != 0 || strings.Contains(output, "403") {
+		t.Errorf("exit status %d\n%s", status, output)
+	}
+	_, output = diffManifests(t, allowing("worker")+worker, allowing("worker", "wroker")+worker, "--fail-on", "lost")
+	expectText(t, output, `warning\[MA1017\]`)
+}
+
 func TestRepairAdmitsNoExcludedClient(t *testing.T) {
 	for exception, want := range map[string]string{
 		"notPrincipals: [cluster.local/ns/shop/sa/worker]": `a rule excludes shop/worker by name`,

@@ -57,11 +57,27 @@ var callerUnknown = &Rule{
 						p.NotJudged(policy.Ref(), "the policy refers to client %s, but mesh-audit cannot confirm that this client exists: %s", u.value, u.why)
 						continue
 					}
-					p.Report(u.finding(policy, nobody), touched...).missing = u.missing
+					f := u.finding(policy, nobody)
+					allowsOthers := policy.Spec.GetAction() == security.AuthorizationPolicy_ALLOW && !nobody && !u.except
+					if allowsOthers && p.isRetired(&u) { // the comparison of requests shows whether its successor is denied
+						f = result.Finding{Object: f.Object, Field: f.Field, Message: f.Message, Severity: result.SeverityInfo}
+						f.Cause = "The change removes the last workload with this service account."
+					}
+					p.Report(f, touched...).missing = u.missing
 				}
 			}
 		}
 	},
+}
+
+// isRetired reports whether pods had an unknown source's service account before a change.
+func (p *Pass) isRetired(u *unknownCaller) bool {
+	if p.baseInput == nil || u.missing == nil {
+		return false
+	}
+	account := u.missing.key
+	pods := inNamespace(p.baseInput.Pods, account.Namespace, func(pod *snapshot.Pod) string { return pod.Namespace })
+	return slices.ContainsFunc(pods, func(pod snapshot.Pod) bool { return orDefault(pod.ServiceAccount) == account.Name })
 }
 
 // byIdentity reports a rule that only callers with an identity meet.
