@@ -114,10 +114,14 @@ func (f *Files) locate(fix *result.Fix) string {
 	}
 	fix.Object.Source = result.Source{}
 	name := fix.Object.Kind + " " + fix.Object.Namespace + "/" + fix.Object.Name
+	note := name + " is not a plain manifest in " + source.File + ", so make the edit in the patch, template or values that produce it."
 	if f.IsShared(source.File) {
-		return name + " comes from " + source.File + ", which other environments might read, so make the edit in a patch for this one."
+		note = name + " comes from " + source.File + ", which other environments might read, so make the edit in a patch for this one."
 	}
-	return name + " is not a plain manifest in " + source.File + ", so make the edit in the patch, template or values that produce it."
+	if strings.HasPrefix(fix.YAML, "- ") { // Kustomize and Helm have no merge keys for the lists of custom resources
+		note += " A merge patch replaces the whole list, so keep its existing entries."
+	}
+	return note
 }
 
 // fileFor returns a file for a new resource, or "". An unchanged neighbor in that file shows that nothing transforms its resources.
