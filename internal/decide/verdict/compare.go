@@ -146,7 +146,7 @@ const (
 func (o Options) predict(base, head *input.Mesh, retained retention) (before, after side, err error) {
 	options := audit.Options{
 		Select: o.Select, WithZtunnels: true, Details: true, SharedRoutes: true, BriefReasons: true,
-		Messages: retained == withMessages, Watch: lint.Watched, Listeners: o.listeners,
+		Messages: retained == withMessages, Watch: lint.Watched,
 	}
 	err = errors.Join(alignUnmaskedReport(base.Report, head, options), alignUnmaskedReport(head.Report, base, options))
 	if err != nil {
@@ -154,6 +154,7 @@ func (o Options) predict(base, head *input.Mesh, retained retention) (before, af
 	}
 	var headMesh func() *audit.Mesh
 	if base.Report == nil && head.Report == nil {
+		options.Listeners = o.listeners // a report can have other masks
 		options.Head, headMesh = head.Snapshot, background.Start(func() *audit.Mesh { return audit.Open(head.Snapshot) })
 	}
 	var sides [2]side
