@@ -135,6 +135,18 @@ func TestOtherValuesStay(t *testing.T) {
 	}
 }
 
+func TestRequiredLabelsStayInMatches(t *testing.T) {
+	for _, label := range []string{"tenant-42", "prod-eu-west", "2024-01-01"} {
+		var policy credential.Masker
+		policy.JSON(toJSON(t, fmt.Sprintf(`when: [{key: "request.headers[x-tenant]", values: [%q]}]`, label)))
+		m := credential.Masker{Granted: policy.Known()}
+		masked := m.JSON(toJSON(t, fmt.Sprintf(`match: {headers: {x-tenant: {exact: %q}}}`, label)))
+		if masked != nil {
+			t.Errorf("%s became %s", label, masked)
+		}
+	}
+}
+
 func TestRequiredValuesAreMaskedInRoutes(t *testing.T) {
 	const values = `Hide-Me-42, "hide horse battery", 11111111-e89b-12d3-a456-426614174000, 1111c7e2b8d4f9a1c7e4f9a1c7e2b8d4`
 	var policy credential.Masker

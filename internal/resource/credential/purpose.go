@@ -19,6 +19,7 @@ var (
 	// standardHeader matches the headers that HTTP clients and proxies fill with an address, a format or a product name.
 	standardHeader = regexp.MustCompile(`(?i)^(host|origin|user-agent|content-type|accept(-.*)?|forwarded|x-requested-with|` +
 		`x-forwarded-(for|host|port|proto|client-cert))$`)
+	separatedLabel = regexp.MustCompile(`^[a-z0-9]+([._-][a-z0-9]+)+$`)
 	// selectorWords cancel the evidence of a word such as "key", as in x-routing-key.
 	selectorWords = strings.Fields(`routing route partition shard cache affinity tenant experiment canary variant preview
 		ab exp feature flag idempotency sticky build commit release`)
@@ -64,8 +65,11 @@ func (m *Masker) adjustPossible(qualifier, last string) level {
 }
 
 // isGranted reports a value that a policy requires. Its mask there would be useless if a route that adds or matches it showed it.
+// A route that matches a short label, such as tenant-42, selects by it.
 func (m *Masker) isGranted(text string) bool {
-	return m.Granted.HasGrants() && isDistinctive(text) && m.Granted.granted[maskOf(text, len(text))]
+	const maxLabel = 15
+	isLabel := m.purpose == selects && len(text) <= maxLabel && separatedLabel.MatchString(text)
+	return m.Granted.HasGrants() && !isLabel && isDistinctive(text) && m.Granted.granted[maskOf(text, len(text))]
 }
 
 // isDistinctive is false for a plain word or an address, which can have another meaning in another place.
