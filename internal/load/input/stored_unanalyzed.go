@@ -60,6 +60,9 @@ func (c *comparison) storedUnanalyzedGaps(base, head *snapshot.Snapshot) []resul
 	affects := func(part *render.Unanalyzed) bool { return mayAffect(part, base) || mayAffect(part, head) }
 	before, after := unanalyzedResources(c.baseRead, c.headRead), unanalyzedResources(c.headRead, c.baseRead)
 	_, assumed := c.headRead.summary().BlockingParts()
+	compare := func(before, after []render.Unanalyzed) []result.Gap {
+		return render.UnanalyzedGaps(c.withoutExcluded(before, after), c.withoutExcluded(after, before), true, affects)
+	}
 	var gaps []result.Gap
 	switch {
 	case c.baseRead.isCluster():
@@ -67,10 +70,10 @@ func (c *comparison) storedUnanalyzedGaps(base, head *snapshot.Snapshot) []resul
 	case lacksUnanalyzed(c.baseRead.files), lacksUnanalyzed(c.headRead.files):
 		assumed = slices.Concat(after, assumed)
 		if !base.NetworkPoliciesUnread && !head.NetworkPoliciesUnread {
-			gaps = render.UnanalyzedGaps(cniPolicyNames(base), cniPolicyNames(head), true, affects)
+			gaps = compare(cniPolicyNames(base), cniPolicyNames(head))
 		}
 	default:
-		gaps = render.UnanalyzedGaps(before, after, true, affects)
+		gaps = compare(before, after)
 	}
 	for _, part := range assumed {
 		isReported := slices.ContainsFunc(gaps, func(g result.Gap) bool { return g.Object == part.Object })
@@ -79,6 +82,17 @@ func (c *comparison) storedUnanalyzedGaps(base, head *snapshot.Snapshot) []resul
 		}
 	}
 	return gaps
+}
+
+// withoutExcluded drops the parts that the other side lacks because of --exclude. A snapshot can have been saved without that flag.
+func (c *comparison) withoutExcluded(parts, other []render.Unanalyzed) []render.Unanalyzed {
+	inOther := map[snapshot.Key]bool{}
+	for i := range other {
+		inOther[inventory.KeyOf(other[i].Object)] = true
+	}
+	return slices.DeleteFunc(slices.Clone(parts), func(part render.Unanalyzed) bool {
+		return !inOther[inventory.KeyOf(part.Object)] && part.IsExcluded(c.Exclude)
+	})
 }
 
 // isCluster is also true for the snapshot of a cluster.

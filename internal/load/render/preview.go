@@ -11,6 +11,11 @@ import (
 
 const compareRevisions = "If it is unchanged, compare two revisions of the manifests with --base, or skip its file with --exclude."
 
+// IsExcluded reports whether a pattern of --exclude matches the part's file.
+func (part *Unanalyzed) IsExcluded(patterns []string) bool {
+	return matchesAny(patterns, source.Open(nil, "."), source.Open(nil, part.Object.Source.File))
+}
+
 // previewedParts adapts the result of changedParts to a head that is only applied to the base.
 func (c *Change) previewedParts(added, removed []Unanalyzed) (_, _ []Unanalyzed) {
 	if c.BaseIsUnknown {
@@ -28,7 +33,7 @@ func (c *Change) previewedParts(added, removed []Unanalyzed) (_, _ []Unanalyzed)
 		inBase[name(part.Object)] = true
 	}
 	isExcluded := func(part Unanalyzed) bool { // also if the file is named, or if a kustomization or chart deploys it
-		return !inBase[name(part.Object)] && matchesAny(c.Exclude, source.Open(nil, "."), source.Open(nil, part.Object.Source.File))
+		return !inBase[name(part.Object)] && part.IsExcluded(c.Exclude)
 	}
 	added = slices.DeleteFunc(added, isExcluded)
 	for i := range added {
