@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	security "istio.io/api/security/v1beta1"
 
+	"github.com/mesh-audit/mesh-audit/internal/analyze/cause"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
 	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
 	"github.com/mesh-audit/mesh-audit/internal/predict/xds/wds"
@@ -116,15 +116,7 @@ func (id identity) mayMatch(rule *security.Rule) bool {
 
 // matchesAny evaluates a field of a rule. An empty field matches everything.
 func matchesAny(patterns []string, values ...string) bool {
-	for _, pattern := range patterns {
-		prefix, suffix, isWildcard := strings.Cut(pattern, "*")
-		for _, value := range values {
-			if value == pattern || isWildcard && strings.HasPrefix(value, prefix) && strings.HasSuffix(value, suffix) {
-				return true
-			}
-		}
-	}
-	return len(patterns) == 0
+	return len(patterns) == 0 || cause.MatchesAny(patterns, values...)
 }
 
 // willDeny reports whether a client may send requests that the workload, once it has moved, accepts only from ambient mode.

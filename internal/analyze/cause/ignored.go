@@ -68,6 +68,19 @@ func Selects[S scope.Policy](policy *snapshot.Config[S], p *mesh.Proxy) bool {
 	return selectsFor(policy, p, p.WaypointServices()...)
 }
 
+// MatchesAny applies the exact, prefix and suffix matches of an AuthorizationPolicy's string field to some values.
+func MatchesAny(patterns []string, values ...string) bool {
+	for _, pattern := range patterns {
+		prefix, suffix, isWildcard := strings.Cut(pattern, "*")
+		for _, value := range values {
+			if value == pattern || isWildcard && strings.HasPrefix(value, prefix) && strings.HasSuffix(value, suffix) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 func selectsFor[S scope.Policy](policy *snapshot.Config[S], p *mesh.Proxy, services ...*mesh.Service) bool {
 	if slices.ContainsFunc(services, func(svc *mesh.Service) bool {
 		return svc != nil && svc.Namespace == policy.Namespace && scope.AttachesForService(policy.Spec, policy.Namespace, p, svc)

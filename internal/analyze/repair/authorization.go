@@ -73,16 +73,8 @@ func (at *site) allowClient() []step {
 // excludes reports whether a rule for the port lists the client's identity or namespace as an exception.
 func excludes(policies []*authorizationPolicy, l link) bool {
 	return hasSource(policies, l, func(s *security.Source) bool {
-		return matchesAny(s.GetNotPrincipals(), principalOf(l.from)) || matchesAny(s.GetNotNamespaces(), l.from.Namespace) ||
+		return cause.MatchesAny(s.GetNotPrincipals(), principalOf(l.from)) || cause.MatchesAny(s.GetNotNamespaces(), l.from.Namespace) ||
 			slices.Contains(s.GetNotServiceAccounts(), accountOf(l.from))
-	})
-}
-
-// matchesAny applies the exact, prefix and suffix matches of a policy's string fields.
-func matchesAny(patterns []string, value string) bool {
-	return slices.ContainsFunc(patterns, func(pattern string) bool {
-		prefix, suffix, hasWildcard := strings.Cut(pattern, "*")
-		return pattern == value || hasWildcard && strings.HasPrefix(value, prefix) && strings.HasSuffix(value, suffix)
 	})
 }
 

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
@@ -146,7 +145,7 @@ func (e edits) isMistypedPolicy(f *result.Finding, head *snapshot.Snapshot) bool
 	cluster := head.In(f.Object.Cluster)
 	selector := securitySelector(cluster, inventory.KeyOf(f.Object))
 	hasSelector := func(svc snapshot.Config[*corev1.ServiceSpec]) bool {
-		return svc.Namespace == f.Object.Namespace && labels.ValidatedSetSelector(selector).Matches(labels.Set(svc.Spec.Selector)) &&
+		return svc.Namespace == f.Object.Namespace && snapshot.Selects(selector, svc.Spec.Selector) &&
 			!e.adds(svc.Key()) // a new Service can repeat the typo
 	}
 	pods := snapshot.Key{Kind: inventory.Workload, Namespace: f.Object.Namespace}

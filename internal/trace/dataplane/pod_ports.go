@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/trace/netpol"
 )
 
@@ -18,10 +18,8 @@ func (n *Network) IsServiceTarget(pod *Pod, port int) bool {
 	isTarget := func(p corev1.ServicePort) bool {
 		return p.Protocol != corev1.ProtocolUDP && TargetPort(&p, pod) == port
 	}
-	return slices.ContainsFunc(n.In(pod.Cluster).services().all, func(svc *Service) bool {
-		maySelect := svc.Namespace == pod.Namespace && len(svc.Spec.Selector) > 0
-		return maySelect && labels.ValidatedSetSelector(svc.Spec.Selector).Matches(labels.Set(pod.Labels)) &&
-			slices.ContainsFunc(svc.Spec.Ports, isTarget)
+	return slices.ContainsFunc(n.In(pod.Cluster).services().byNamespace[pod.Namespace], func(svc *Service) bool {
+		return snapshot.Selects(svc.Spec.Selector, pod.Labels) && slices.ContainsFunc(svc.Spec.Ports, isTarget)
 	})
 }
 

@@ -295,6 +295,18 @@ func (c *Comparison) compare(ctx context.Context, d *Destination, g group, visit
 	return err
 }
 
+// traceBoth traces one request in each mesh.
+func (c *Comparison) traceBoth(before, after dataplane.Request) (summaries [2]Summary, _ error) {
+	for side, r := range [2]dataplane.Request{before, after} {
+		paths, err := c.Networks[side].Trace(r)
+		if err != nil {
+			return summaries, err
+		}
+		summaries[side] = Summarize(paths)
+	}
+	return summaries, nil
+}
+
 // addHostHeaders handles a Service that rejects all of its own names. If its policies name other
 // hosts, its clients must be setting the Host header.
 func (c *Comparison) addHostHeaders(d *Destination, hosts []string) {

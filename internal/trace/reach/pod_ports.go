@@ -68,13 +68,9 @@ func (c *Comparison) compareTunnels(clients []*Client, server *dataplane.Pod, d 
 		if !pod.Ambient || pod.Cluster != server.Cluster || !c.Networks[Head].AllowsOnlyWithoutTunnel(pod, server, d.Request.Port) {
 			continue
 		}
-		var summaries [2]Summary
-		for side, network := range c.Networks {
-			paths, err := network.Trace(client.Request(d.Request, side))
-			if err != nil {
-				return err
-			}
-			summaries[side] = Summarize(paths)
+		summaries, err := c.traceBoth(client.Request(d.Request, Base), client.Request(d.Request, Head))
+		if err != nil {
+			return err
 		}
 		if summaries[Base].Failed() == 0 && summaries[Head].Worst.Outcome.Reason == dataplane.BlockedByNetworkPolicy {
 			visit(&Difference{

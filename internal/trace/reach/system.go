@@ -41,13 +41,9 @@ func (c *Comparison) compareSystemClients(ctx context.Context, visit func(*Diffe
 		if i < 0 {
 			continue
 		}
-		var summaries [2]Summary
-		for side, r := range [2]dataplane.Request{candidates[i].Request, head.Request} {
-			paths, err := c.Networks[side].Trace(r)
-			if err != nil {
-				return err
-			}
-			summaries[side] = Summarize(paths)
+		summaries, err := c.traceBoth(candidates[i].Request, head.Request)
+		if err != nil {
+			return err
 		}
 		if head.PassesWithCertificate(summaries[Head].Worst) {
 			continue
