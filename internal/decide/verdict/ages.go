@@ -40,10 +40,11 @@ func (o Options) compare(ctx context.Context, base, head *input.Mesh) (*result.D
 	if !keepsListeners(contest) {
 		o.listeners = nil
 	}
-	unreported := o.forResultOnly(byName)
+	unreported, omitsRules := o.forResultOnly(byName)
+	needsDetails := first == result.GateFailed || omitsRules // after a failure, the other order's report is shown
 	for _, order := range contest.Orders() {
 		other, err := unreported.compareInOrder(ctx, base, head, order, byName)
-		if err == nil && disagree(first, o.severityOf(other)) { // the report can need all of its details
+		if err == nil && needsDetails && disagree(first, o.severityOf(other)) {
 			other, err = o.compareInOrder(ctx, base, head, order, byName)
 		}
 		if err != nil {
@@ -63,24 +64,24 @@ func (o Options) compare(ctx context.Context, base, head *input.Mesh) (*result.D
 	return byName, nil
 }
 
-// disagree is false if only the first result is incomplete and the second passes, because the check is then incomplete anyway.
+// disagree reports whether the results of two orders differ. If the first is incomplete, a second that passes adds nothing.
 func disagree(first, second result.GateResult) bool {
 	return first != second && (first == result.GateFailed || second != result.GatePassed)
 }
 
 // forResultOnly returns the options for a comparison of the same edits whose report is not shown.
-// With 1,000 services and three other orders, this and the shared listeners save a quarter of the CPU time.
-func (o Options) forResultOnly(d *result.Diff) Options {
+// With 1,000 services and three other orders, this and the shared listeners save a fifth of the CPU time.
+func (o Options) forResultOnly(d *result.Diff) (_ Options, omitsRules bool) {
 	o.hidesOrder = true
 	deciding := gate.DecidingRules(d.Inputs, o.Conditions)
 	if deciding == nil || edits.NoShortcuts {
-		return o
+		return o, false
 	}
 	if o.Lint.Rules == nil {
 		o.Lint.Rules = lint.Rules
 	}
 	o.Lint.Rules = slices.DeleteFunc(slices.Clone(o.Lint.Rules), func(r *lint.Rule) bool { return !slices.Contains(deciding, r.ID) })
-	return o
+	return o, true
 }
 
 // keepsListeners reports whether every order can use the listeners of the first prediction.
