@@ -85,9 +85,7 @@ func (a *Analysis) tryWithEndpoints(ctx context.Context) error {
 		},
 	})
 	if err == nil && checksReadiness {
-		for host, isRepeated := range trial.comparison.Repeated {
-			skippedHosts[host] = skippedHosts[host] || isRepeated
-		}
+		maps.Copy(skippedHosts, trial.comparison.Repeated)
 		a.dependsOnReadiness, err = a.differsOnceReady(ctx, &trial, skippedHosts, findings, gaps)
 		hidesFailure := slices.ContainsFunc(findings, func(f *finding) bool { return movesToEmptyService(f, empty) })
 		a.dependsOnReadiness = a.dependsOnReadiness || hidesFailure || trial.canRepairMore(known)

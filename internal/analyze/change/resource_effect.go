@@ -22,9 +22,6 @@ type resourceEffect struct {
 }
 
 func effectOn(c *result.Change, without, with proxyConfig) resourceEffect {
-	if !without.exists() || !with.exists() {
-		return resourceEffect{}
-	}
 	before, after := without.find(c.Type, c.Resource, c.Part), with.find(c.Type, c.Resource, c.Part)
 	effect := resourceEffect{bytes: after.bytes - before.bytes}
 	effect.differs = !before.equals(after, c)

@@ -60,7 +60,7 @@ func VerifyOrder(ctx context.Context, base, head Side, d *result.Diff, o Options
 	if isOneStep || d.Order.Unsafe != "" || base.Mesh == nil || head.Mesh == nil {
 		return nil
 	}
-	a, err := Analyze(ctx, base, head, compareAudits(base, head, nil), o)
+	a, err := Analyze(ctx, base, head, CompareConfig(base, head), o)
 	if err != nil {
 		return err
 	}

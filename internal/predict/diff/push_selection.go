@@ -54,7 +54,8 @@ func (c *comparer) pushAsIn(all *comparer) {
 	c.out.Push.Inputs = nil
 	for _, push := range all.out.Push.Inputs {
 		in := &all.out.Inputs[all.inputs.index[push.Input]]
-		if push.Input = c.idOfSame(in); push.Input != "" {
+		push.Input = c.idOfSame(in)
+		if push.Input != "" {
 			c.out.Push.Inputs = append(c.out.Push.Inputs, push)
 		}
 	}

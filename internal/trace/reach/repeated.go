@@ -73,7 +73,9 @@ func (c *Comparison) dropRepeated() error {
 	}
 	c.Repeated = map[string]bool{}
 	for host, signature := range c.signatures.byHost {
-		c.Repeated[host] = !needed[host] && signature == c.options.Earlier.signatures.byHost[host]
+		if !needed[host] && signature == c.options.Earlier.signatures.byHost[host] {
+			c.Repeated[host] = true
+		}
 	}
 	c.destinations = slices.DeleteFunc(c.destinations, func(d *Destination) bool { return c.Repeated[d.Request.Host] })
 	return nil
