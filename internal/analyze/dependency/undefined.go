@@ -47,7 +47,7 @@ func (x *Index) OperatorMayDefine(host string) bool {
 	for _, snap := range x.mesh.Snapshot.Clusters() {
 		for i := range snap.AppConfigs {
 			config := &snap.AppConfigs[i]
-			if config.Object.Kind != "ConfigMap" && (snap.MentionsFiltered || slices.ContainsFunc(config.Addresses, matches)) {
+			if config.Object.Kind != "ConfigMap" && slices.ContainsFunc(config.Addresses, matches) {
 				return true
 			}
 		}

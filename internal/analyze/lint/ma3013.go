@@ -48,6 +48,7 @@ func namedOnOneSide(before, after *Pass, f *finding) bool {
 		return false
 	}
 	return slices.ContainsFunc(slices.Concat(before.dependencies.Named(), after.dependencies.Named()), func(r dependency.Record) bool {
-		return objectKey(r.Source) == key && !r.Undefined && (before.dependencies.MayOmit(r) || after.dependencies.MayOmit(r))
+		base, head := before.dependencies, after.dependencies
+		return objectKey(r.Source) == key && !r.Undefined && (base.MayOmit(r, head) || head.MayOmit(r, base))
 	})
 }

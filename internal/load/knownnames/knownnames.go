@@ -56,6 +56,7 @@ func Of(s *snapshot.Snapshot) *Set {
 
 // Match returns the host to store, or "". A weak address is reduced to the wildcard or headless Service that it matches.
 func (k *Set) Match(a snapshot.Address, namespace string) string {
+	a = a.WithoutGuesses()
 	_, parent, _ := strings.Cut(a.Host, ".")
 	isService := strings.Contains(a.Host+".", ".svc.") || k.namespaces[parent] && (a.Scheme != "" || a.Port != 0 || a.HostSetting) ||
 		parent == "" && a.Scheme != ""

@@ -14,6 +14,15 @@ func mentions(c *coder, m *snapshot.Mentions) {
 	if c.format >= 14 {
 		c.row(&m.ProxyPort)
 	}
+	omitsAddresses(c, &m.OmitsAddresses)
+}
+
+func omitsAddresses(c *coder, omits *bool) {
+	if c.format < 21 {
+		*omits = true
+		return
+	}
+	c.row(omits)
 }
 
 func address(c *coder, a *snapshot.Address) {
@@ -24,6 +33,9 @@ func address(c *coder, a *snapshot.Address) {
 	if c.format >= 19 {
 		c.row(&a.FirstPod)
 	}
+	if c.format >= 21 {
+		c.row(&a.Monitors, &a.Setting)
+	}
 }
 
 func appConfigs(c *coder, s *snapshot.Snapshot) {
@@ -31,7 +43,10 @@ func appConfigs(c *coder, s *snapshot.Snapshot) {
 		s.MentionsUnread = true
 		return
 	}
-	c.row(&s.MentionsUnread, &s.MentionsFiltered)
+	c.row(&s.MentionsUnread)
+	if c.format < 21 {
+		c.row(new(true)) // all addresses were filtered
+	}
 	list(c, &s.AppConfigs, func(c *coder, config *snapshot.AppConfig) {
 		c.row(&config.Object, &config.SetsNginxHTTPVersion)
 		list(c, &config.Addresses, address)
@@ -40,6 +55,7 @@ func appConfigs(c *coder, s *snapshot.Snapshot) {
 		if c.format >= 14 {
 			c.row(&config.ProxyPort)
 		}
+		omitsAddresses(c, &config.OmitsAddresses)
 		if c.format >= 15 {
 			list(c, &config.TemplateDetails, func(c *coder, details *snapshot.TemplateDetails) {
 				c.row(&details.Written, &details.Untraced)
@@ -57,7 +73,6 @@ func withMatchedMentions(s *snapshot.Snapshot) *snapshot.Snapshot {
 	known, out := knownnames.Of(s), s
 	for name, original := range s.Clusters() {
 		cluster := *original
-		cluster.MentionsFiltered = true
 		cluster.Pods, cluster.Workloads = slices.Clone(cluster.Pods), slices.Clone(cluster.Workloads)
 		cluster.AppConfigs = slices.Clone(cluster.AppConfigs)
 		for i := range cluster.Pods {
@@ -70,6 +85,7 @@ func withMatchedMentions(s *snapshot.Snapshot) *snapshot.Snapshot {
 		}
 		for i := range cluster.AppConfigs {
 			config := &cluster.AppConfigs[i]
+			config.OmitsAddresses = config.OmitsAddresses || hasUnmatched(known, config.Addresses, config.Object.Namespace)
 			config.Addresses = filterAddresses(known, config.Addresses, config.Object.Namespace)
 			config.PodTemplates = slices.Clone(config.PodTemplates)
 			for j := range config.PodTemplates {
@@ -89,7 +105,12 @@ func filterMentions(known *knownnames.Set, m *snapshot.Mentions, namespace strin
 	}
 	filtered := *m
 	filtered.Addresses = filterAddresses(known, m.Addresses, namespace)
+	filtered.OmitsAddresses = m.OmitsAddresses || hasUnmatched(known, m.Addresses, namespace)
 	return &filtered
+}
+
+func hasUnmatched(known *knownnames.Set, addresses []snapshot.Address, namespace string) bool {
+	return slices.ContainsFunc(addresses, func(a snapshot.Address) bool { return !a.Weak && known.Match(a, namespace) == "" })
 }
 
 func filterAddresses(known *knownnames.Set, addresses []snapshot.Address, namespace string) (kept []snapshot.Address) {

@@ -130,7 +130,7 @@ func (f *filler) fill(v reflect.Value, path string) {
 		return
 	case *snapshot.Address: // only the names of services are saved
 		*at = snapshot.Address{Host: fmt.Sprint("db", f.n, ".data.svc"), Scheme: "tcp", Port: 5432, Place: "env", Weak: true}
-		at.URLScheme = "postgres"
+		at.URLScheme, at.Monitors, at.Setting = "postgres", true, int(f.n)
 		return
 	case *corev1.Taint:
 		at.Key = fmt.Sprint("key", f.n)
@@ -191,7 +191,6 @@ func (f *filler) fill(v reflect.Value, path string) {
 func TestDemoComesBack(t *testing.T) {
 	want := demoMesh(t)
 	data := write(t, want)
-	want.Snapshot.MentionsFiltered = true
 	istiod := snapshot.Find(want.Snapshot.Workloads, want.Snapshot.Istiods[0].Key())
 	istiod.Mentions.Addresses = nil // its arguments name no service
 	have, err := saved.Read(bytes.NewReader(data))
@@ -233,7 +232,7 @@ func TestBadFiles(t *testing.T) {
 		data []byte
 		want string
 	}{
-		"newer":    {newer, "reads only formats up to 20. Upgrade mesh-audit"},
+		"newer":    {newer, "reads only formats up to 21. Upgrade mesh-audit"},
 		"trailing": {append(bytes.Clone(good), 'x'), "data at the end of the file"},
 		"text":     {[]byte("apiVersion: v1\nkind: Service\n"), "not a snapshot"},
 		"more":     {append(bytes.Clone(good[:10]), repack(t, good[10:], "more")...), "data after the last resource in the snapshot"},

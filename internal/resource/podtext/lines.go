@@ -10,6 +10,7 @@ type fileLine struct {
 	port       int  // of a host, from another key of the same mapping or section
 	isInLinks  bool // an enclosing key, such as "links" or "docs", shows that a URL is for a browser
 	isUpstream bool // the line is nginx's proxy_pass directive
+	section    int  // see block
 }
 
 // block is a mapping of a YAML or JSON file, or a section of an INI, TOML or properties file.
@@ -17,6 +18,7 @@ type block struct {
 	id, indent int
 	isNamed    bool // false at the top level, where "port" is the application's own
 	isLinks    bool
+	section    int // a checksum of the enclosing keys
 }
 
 // blockKey is a key in one block, without its suffix "host" or "port".
@@ -38,7 +40,7 @@ func describeLines(text string) []fileLine {
 		if key == "" {
 			continue
 		}
-		lines[number] = fileLine{isInLinks: in.isLinks, isUpstream: key == "proxy_pass"}
+		lines[number] = fileLine{isInLinks: in.isLinks, isUpstream: key == "proxy_pass", section: in.section}
 		if prefix, isHost := cutHostSuffix(key); isHost && (prefix != "" || in.isNamed) {
 			hosts[number] = blockKey{in.id, prefix}
 		}
@@ -71,7 +73,7 @@ func (s *blockStack) enter(line string, number int) (key, value string, in block
 	case content == "" || content[0] == '#' || content[0] == ';':
 		return "", "", in
 	case isSection, content == "---":
-		s.open = []block{{id: number, indent: indent, isNamed: isSection, isLinks: namesLinks(content)}}
+		s.open = []block{{id: number, indent: indent, isNamed: isSection, isLinks: namesLinks(content), section: checksum(0, content)}}
 		return "", "", in
 	}
 	s.open = slices.DeleteFunc(s.open, func(b block) bool { return b.indent > indent })
@@ -95,7 +97,10 @@ func (s *blockStack) push(number, indent int) {
 		s.open = []block{{id: number, indent: indent}}
 		s.lastKey = ""
 	} else if parent := s.open[len(s.open)-1]; parent.indent < indent {
-		s.open = append(s.open, block{id: number, indent: indent, isNamed: s.lastKey != "", isLinks: parent.isLinks || namesLinks(s.lastKey)})
+		s.open = append(s.open, block{
+			id: number, indent: indent, isNamed: s.lastKey != "", isLinks: parent.isLinks || namesLinks(s.lastKey),
+			section: checksum(parent.section, s.lastKey),
+		})
 	}
 }
 

@@ -155,8 +155,6 @@ type Snapshot struct {
 	PredatesFormat19 bool `json:"-"`
 	// HasEarlierMasks is true if some resources come from a snapshot file that predates CurrentMasksFormat.
 	HasEarlierMasks bool `json:"-"`
-	// MentionsFiltered is true if Mentions and AppConfigs lack the addresses that matched no service when the snapshot was saved.
-	MentionsFiltered bool `json:"-"`
 
 	InvalidCABundles []InvalidCABundle
 	UnusedCABundles  []UnusedCABundle
