@@ -1,11 +1,11 @@
 package costtext
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
 )
 
 // ControlPlanes states the istiod settings that affect sizes most, such as "1.31.0, gateway cluster filter off".
@@ -13,15 +13,15 @@ import (
 func ControlPlanes(m *result.MeshInfo) string {
 	var states []string
 	for i := range m.ControlPlanes {
-		states = appendNew(states, gatewayFilterState(&m.ControlPlanes[i]))
+		states = lists.AppendNew(states, gatewayFilterState(&m.ControlPlanes[i]))
 	}
 	var parts []string
 	for _, state := range states {
 		var versions, revisions []string
 		for i := range m.ControlPlanes {
 			if plane := &m.ControlPlanes[i]; gatewayFilterState(plane) == state {
-				versions = appendNew(versions, markAssumed(plane.Version, plane.VersionAssumed))
-				revisions = appendNew(revisions, result.InCluster(plane.Revision, plane.Cluster))
+				versions = lists.AppendNew(versions, markAssumed(plane.Version, plane.VersionAssumed))
+				revisions = lists.AppendNew(revisions, result.InCluster(plane.Revision, plane.Cluster))
 			}
 		}
 		text := strings.Join(versions, " and ")
@@ -47,11 +47,4 @@ func markAssumed(text string, isAssumed bool) string {
 		return text + " (assumed)"
 	}
 	return text
-}
-
-func appendNew(list []string, text string) []string {
-	if slices.Contains(list, text) {
-		return list
-	}
-	return append(list, text)
 }

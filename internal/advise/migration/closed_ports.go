@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
+	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/trace/netpol"
@@ -220,7 +221,7 @@ func (d *draft) unadmittedSources(server *workload, widened []tunnel, port int) 
 	for _, svc := range server.services {
 		leadsToPort := slices.ContainsFunc(svc.tcpPorts(server), func(p policycopy.Port) bool { return p.Target == port })
 		if leadsToPort && (d.needsWaypoint(svc) || svc.waypoint() != nil) {
-			source.NotPrincipals = appendNew(source.NotPrincipals, d.waypointIdentity(svc).principal())
+			source.NotPrincipals = lists.AppendNew(source.NotPrincipals, d.waypointIdentity(svc).principal())
 		}
 	}
 	return source

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
+	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
 	"github.com/mesh-audit/mesh-audit/internal/load/generated"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
@@ -58,12 +59,7 @@ func waypointPods(key snapshot.Key) networkPeer {
 	return podsIn(key.Namespace, labels.Set{scope.GatewayNameLabel: key.Name})
 }
 
-func appendNew[T any](list []T, item T) []T {
-	if slices.ContainsFunc(list, func(other T) bool { return reflect.DeepEqual(other, item) }) {
-		return list
-	}
-	return append(list, item)
-}
+func deepEqual[T any](a, b T) bool { return reflect.DeepEqual(a, b) }
 
 func originalNetworkPolicies(snap *snapshot.Snapshot) *netpol.Evaluator {
 	original := *snap
@@ -175,7 +171,7 @@ func (d *draft) waypointClients(key snapshot.Key) (peers []networkPeer) {
 					return nil
 				}
 				for _, peer := range rule.From {
-					peers = appendNew(peers, peer)
+					peers = lists.AppendNewFunc(peers, deepEqual, peer)
 				}
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/trace/netpol"
@@ -157,7 +158,7 @@ func (d *draft) allowTunnelsToPods(step *Step, svc *service, pods podGroup) {
 			clients := filter(d.workloads, func(w *workload) bool { return admits(w.peer()) })
 			hasUnknownClients := len(clients) == 0 && d.endsAmbient(server) && !server.proxy.View.Whole
 			if hasUnknownClients || slices.ContainsFunc(clients, func(w *workload) bool { return d.tunnels(w, server) }) {
-				spec.Ingress = appendNew(spec.Ingress, ingressRule{From: rule.From, Ports: hbonePorts})
+				spec.Ingress = lists.AppendNewFunc(spec.Ingress, deepEqual, ingressRule{From: rule.From, Ports: hbonePorts})
 				t := tunnel{cause: p, direction: ingress, from: rule.From, clients: clients}
 				d.recordTunnel(t, pods, rule.Ports, func(netpol.Peer) bool { return true })
 			}
@@ -190,14 +191,14 @@ func (d *draft) allowTunnelsFrom(step *Step, p *snapshot.NetworkPolicy, clients 
 		}
 		open := func(pods podGroup) {
 			if slices.ContainsFunc(pods.workloads, needsTunnel) {
-				peers = appendNew(peers, podsIn(pods.namespace, pods.selector))
+				peers = lists.AppendNewFunc(peers, deepEqual, podsIn(pods.namespace, pods.selector))
 				d.recordTunnel(tunnel{cause: p, direction: egress, clients: clients}, pods, rule.Ports, admits)
 			}
 		}
 		for _, svc := range d.services {
 			isAllowed := func(w *workload) bool { return admits(w.peer()) && includesService(rule.Ports, svc, w) }
 			if usesWaypoints && d.usesWaypoint(svc) && slices.ContainsFunc(svc.backends, isAllowed) {
-				peers = appendNew(peers, waypointPods(d.waypointOf(svc)))
+				peers = lists.AppendNewFunc(peers, deepEqual, waypointPods(d.waypointOf(svc)))
 			}
 			open(servicePods(svc))
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
 	"github.com/mesh-audit/mesh-audit/internal/load/traffic"
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
@@ -157,9 +158,9 @@ func (c *collector) add(v *verdict) {
 	f.Seen, f.outsiders = f.Seen || v.observed, max(f.outsiders, len(v.outsiders))
 	f.Presumed = f.Presumed || v.presumed
 	f.newDenial = f.newDenial || v.isNewDenial()
-	f.Witnesses = appendNew(f.Witnesses, v.witnesses...)
+	f.Witnesses = lists.AppendNew(f.Witnesses, v.witnesses...)
 	if v.missing.Reason != "" {
-		f.MissingData = appendNew(f.MissingData, v.missing)
+		f.MissingData = lists.AppendNew(f.MissingData, v.missing)
 	}
 	request := requestKeyOf(call)
 	c.addRequest(f, v, call, request)
@@ -180,16 +181,6 @@ func mergeCauses(c, other *result.CallChange) {
 	if !slices.Equal(c.Suspects, other.Suspects) {
 		c.Suspects = distinct(slices.Concat(c.Suspects, other.Suspects))
 	}
-}
-
-// appendNew appends the values that a list does not have yet. It does not modify the list.
-func appendNew[T comparable](list []T, values ...T) []T {
-	for _, value := range values {
-		if !slices.Contains(list, value) {
-			list = append(slices.Clip(list), value)
-		}
-	}
-	return list
 }
 
 // clientAddress returns the address to show for an example. The default address is shown only if a policy depends on it.
@@ -344,8 +335,8 @@ func setCalls(d *result.Diff, findings []*finding) {
 			list[i].Alike = max(list[i].Alike, f.Alike)
 			list[i].Seen = list[i].Seen || f.Seen
 			list[i].Presumed = list[i].Presumed || f.Presumed
-			list[i].Witnesses = appendNew(list[i].Witnesses, f.Witnesses...)
-			list[i].MissingData = appendNew(list[i].MissingData, f.MissingData...)
+			list[i].Witnesses = lists.AppendNew(list[i].Witnesses, f.Witnesses...)
+			list[i].MissingData = lists.AppendNew(list[i].MissingData, f.MissingData...)
 			list[i].Requests = mergeRequests(list[i].Requests, f.Requests)
 			mergeCauses(&list[i], &f.CallChange)
 			all := &clients[i]

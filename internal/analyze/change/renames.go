@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
 	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
 )
 
@@ -43,7 +44,7 @@ func (r renames) isRemoved(id string) bool {
 func (r renames) complete(ids []string) []string {
 	var successors, others, removed []string
 	for _, id := range ids {
-		successors = appendNew(successors, r[id]...)
+		successors = lists.AppendNew(successors, r[id]...)
 	}
 	for _, id := range ids {
 		if r.isRemoved(id) {

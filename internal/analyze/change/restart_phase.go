@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/model/revisions"
 	"github.com/mesh-audit/mesh-audit/internal/resource/edits"
@@ -35,7 +36,7 @@ func (r *restarts) onlyVersionChanges() (changes versionChanges) {
 		if !slices.Equal(p.effects, []result.RestartEffect{result.RestartChangesVersion}) {
 			return nil
 		}
-		changes = appendNew(changes, versionChange{p.after.View, p.after.Version, p.before.Version})
+		changes = lists.AppendNew(changes, versionChange{p.after.View, p.after.Version, p.before.Version})
 	}
 	return changes
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
@@ -155,7 +156,7 @@ func preferredOrder(d *result.Diff) (steps, restarts []string) {
 	}
 	for i := range d.Inputs {
 		in := &d.Inputs[i]
-		steps = appendNew(steps, in.ID)
+		steps = lists.AppendNew(steps, in.ID)
 		if effect.OnlyReplacesPods(in) {
 			restarts = append(restarts, in.ID)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
 	"github.com/mesh-audit/mesh-audit/internal/lib/yamltext"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
@@ -69,7 +70,7 @@ func (x *sidecarImports) missing(c *result.CallChange, clients []string) (fixes 
 			fix.YAML = "- hosts:\n  " + fix.YAML
 		}
 		fix.Text = "to " + fix.Field
-		fixes = appendNew(fixes, fix)
+		fixes = lists.AppendNew(fixes, fix)
 	}
 	return fixes
 }

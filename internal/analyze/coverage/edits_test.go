@@ -98,12 +98,12 @@ func accountFiles(t *testing.T, before, after string) *result.Diff {
 	sides := input.Sides{Options: input.Options{Loaded: func(*load.Result) {}, Notef: t.Logf}}
 	sides.Base, sides.BaseRemotes = writeClusters(t, before)
 	sides.Head, sides.HeadRemotes = writeClusters(t, after)
-	base, head, err := sides.Read(t.Context())
+	read, err := sides.Read(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	var computed [2]*audit.Computation
-	for i, m := range []*input.Mesh{base, head} {
+	for i, m := range []*input.Mesh{read.Base, read.Head} {
 		computed[i], err = audit.Compute(m.Snapshot, audit.Options{Details: true})
 		if err != nil || len(m.Diagnostics) > 0 {
 			t.Fatal(err, m.Diagnostics)

@@ -55,10 +55,11 @@ func networks(t *testing.T, before, after string) (base, head *dataplane.Network
 	}
 	sides := input.Sides{Base: write(before), Head: write(after)}
 	sides.Loaded, sides.Notef = func(*load.Result) {}, t.Logf
-	old, current, err := sides.Read(t.Context())
+	read, err := sides.Read(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
+	old, current := read.Base, read.Head
 	if invalid := slices.Concat(old.Diagnostics, current.Diagnostics); len(invalid) > 0 {
 		t.Fatalf("invalid mesh: %+v", invalid)
 	}

@@ -10,6 +10,7 @@ import (
 	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
 	"github.com/mesh-audit/mesh-audit/internal/model/injector"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/model/proxyless"
@@ -234,7 +235,7 @@ func (x *explainer) answered(e *follow.End) string {
 func splitText(answers []result.Answer) string {
 	var modes, services []string
 	for _, a := range answers {
-		modes, services = appendNew(modes, tlsText(a.TLS)), appendNew(services, a.Service)
+		modes, services = lists.AppendNew(modes, tlsText(a.TLS)), lists.AppendNew(services, a.Service)
 	}
 	to := fmt.Sprintf("%d backends", len(answers))
 	if len(services) == 1 && !slices.ContainsFunc(answers, func(a result.Answer) bool { return a.Subset == "" }) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/predict/envoy"
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
@@ -87,16 +88,16 @@ func tlsText(tls *result.TLS) string {
 func (x *explainer) notes(ends []follow.End) (out []string) {
 	for i := range ends {
 		for _, note := range x.pickerNotes(&ends[i]) {
-			out = appendNew(out, note)
+			out = lists.AppendNew(out, note)
 		}
 		if ends[i].Outcome.Fate > calls.PassedOn {
 			continue
 		}
 		if note := redirectNote(&ends[i].Path); note != "" {
-			out = appendNew(out, note)
+			out = lists.AppendNew(out, note)
 		}
 		for _, note := range x.calloutNotes(&ends[i]) {
-			out = appendNew(out, note)
+			out = lists.AppendNew(out, note)
 		}
 		for _, c := range x.connections(&ends[i]) {
 			if c.TLS.TrustRoots == "" || c.TLS.Mode == "ISTIO_MUTUAL" {
@@ -107,7 +108,7 @@ func (x *explainer) notes(ends []follow.End) (out []string) {
 			if len(c.TLS.SubjectAltNames) > 0 {
 				note += " and valid for " + strings.Join(c.TLS.SubjectAltNames, " or ")
 			}
-			out = appendNew(out, note+".")
+			out = lists.AppendNew(out, note+".")
 		}
 	}
 	if x.mesh.Snapshot.AnyNetworkPoliciesUnread() {

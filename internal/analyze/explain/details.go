@@ -12,6 +12,7 @@ import (
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/predict/envoy"
 	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
@@ -65,22 +66,15 @@ func (x *explainer) addEffects(d *result.RouteDetails, r *follow.Round) {
 	for _, cluster := range slices.Sorted(maps.Keys(mirrors)) {
 		c := envoy.ParseClusterName(cluster)
 		m := result.Mirror{Service: cmp.Or(c.Host, cluster), Port: c.Port, Subset: c.Subset, Percent: percent(mirrors[cluster])}
-		d.Mirrors = appendNew(d.Mirrors, m)
+		d.Mirrors = lists.AppendNew(d.Mirrors, m)
 	}
 	for _, run := range effects.DryRuns {
 		decision := result.DryRun{Object: x.policy(r.Proxy.View, run.Rule), Result: "denied"}
 		if run.Allowed {
 			decision.Result = "allowed"
 		}
-		d.DryRun = appendNew(d.DryRun, decision)
+		d.DryRun = lists.AppendNew(d.DryRun, decision)
 	}
-}
-
-func appendNew[T comparable](list []T, item T) []T {
-	if slices.Contains(list, item) {
-		return list
-	}
-	return append(list, item)
 }
 
 // percent rounds to Envoy's precision of one in a million.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/cause"
+	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
 	"github.com/mesh-audit/mesh-audit/internal/predict/envoy"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
@@ -34,7 +35,7 @@ func (x *explainer) runtimeLimits(saw string, ends []follow.End) (out []result.C
 				c.Text = "the route has a timeout of " + timeout.String()
 			}
 			if !c.Object.IsZero() {
-				out = appendNew(out, c)
+				out = lists.AppendNew(out, c)
 			}
 		}
 	}

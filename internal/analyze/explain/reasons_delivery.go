@@ -7,6 +7,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/cause"
+	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
 	"github.com/mesh-audit/mesh-audit/internal/predict/envoy"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
@@ -200,7 +201,7 @@ func servingGateways(t *traced) (out []result.Cause) {
 	}
 	for _, g := range p.View.Gateways {
 		if slices.Contains(names, g.Namespace+"/"+g.Name) {
-			out = appendNew(out, result.Cause{Object: g.Ref(), Text: "this Gateway configures " + t.at()})
+			out = lists.AppendNew(out, result.Cause{Object: g.Ref(), Text: "this Gateway configures " + t.at()})
 		}
 	}
 	if out == nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/cause"
+	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/predict/envoy"
 	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
@@ -150,7 +151,7 @@ func (c *comparison) whyPiecesDiffer(host string, keys []pieceKey) (causes []res
 	var own, enclosing [2][]result.Ref
 	for _, key := range keys {
 		if hasOtherRoutes(a[key], b[key]) {
-			causes = appendNew(causes, result.Cause{Object: a[key].origin(), Text: "gives the proxies different routes"})
+			causes = lists.AppendNew(causes, result.Cause{Object: a[key].origin(), Text: "gives the proxies different routes"})
 		}
 		for i, list := range []pieces{a, b} {
 			own[i] = append(own[i], c.sourcesOf(list[key])...)
@@ -207,11 +208,11 @@ func origins(p *piece) []result.Ref {
 
 // onlyInOne returns a cause for each resource that only one proxy's list has.
 func (c *comparison) onlyInOne(first, second []result.Ref) (causes []result.Cause) {
-	lists := [2][]result.Ref{first, second}
+	applied := [2][]result.Ref{first, second}
 	for i, s := range c.sides {
-		for _, object := range lists[i] {
-			if !slices.Contains(lists[1-i], object) {
-				causes = appendNew(causes, result.Cause{Object: object, Text: "applies only to " + s.Label})
+		for _, object := range applied[i] {
+			if !slices.Contains(applied[1-i], object) {
+				causes = lists.AppendNew(causes, result.Cause{Object: object, Text: "applies only to " + s.Label})
 			}
 		}
 	}

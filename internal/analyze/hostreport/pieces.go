@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/predict/envoy"
 	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
@@ -83,7 +84,7 @@ func (r *Reporter) inboundOf(group *result.Group) *result.InboundSummary {
 			inbound.Ports = append(inbound.Ports, name.Port)
 		}
 		for _, policy := range r.policiesOf(resource) {
-			inbound.Policies = appendNew(inbound.Policies, policy)
+			inbound.Policies = lists.AppendNew(inbound.Policies, policy)
 		}
 	}
 	slices.Sort(inbound.Ports)
@@ -97,13 +98,6 @@ func (r *Reporter) policiesOf(resource *result.Resource) (policies []result.Ref)
 		}
 	}
 	return policies
-}
-
-func appendNew[T comparable](list []T, value T) []T {
-	if slices.Contains(list, value) {
-		return list
-	}
-	return append(list, value)
 }
 
 func (s *side) add(xdsType string, resource *result.Resource) {

@@ -13,31 +13,28 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
-// runHookPhases checks the mesh that remains after a deployment, and then the mesh in which each hook's Job runs.
-// It returns the report with the worst result. Among equal ones, it prefers a report that has a Job.
-func (o Options) runHookPhases(ctx context.Context) (worst *result.Diff, _ error) {
-	jobs := o.Sides.Rendering.HookJobs
-	for _, job := range slices.Concat([]string{""}, jobs) {
-		phase := o
-		phase.Sides = new(*o.Sides)
-		phase.Sides.Rendering.HookPhase = render.HookPhase{Running: job, Finished: jobs}
-		base, head, err := phase.Sides.Read(ctx)
+// inWorstHookPhase compares the meshes that remain after a deployment, and then the meshes in which each hook's Job runs.
+// The report with the worst result wins. Among equal ones, it prefers a report that has a Job.
+func (o Options) inWorstHookPhase(ctx context.Context, read *input.Pair, next layer) (worst comparison, _ error) {
+	if len(read.HookJobs) == 0 {
+		return next(ctx, read)
+	}
+	for _, job := range slices.Concat([]string{""}, read.HookJobs) {
+		phase, err := read.InHookPhase(ctx, render.HookPhase{Running: job, Finished: read.HookJobs})
 		if err != nil {
-			return nil, err
+			return worst, err
 		}
-		if job != "" && !hasHookJob(head, job) {
+		if job != "" && !hasHookJob(phase.Head, job) {
 			continue
 		}
-		d, err := Run(ctx, base, cmp.Or(repaired(head, o.repair), head), phase)
+		phase.Head = cmp.Or(repaired(phase.Head, o.repair), phase.Head)
+		c, err := next(ctx, phase)
 		if err != nil {
-			return nil, err
+			return worst, err
 		}
-		if job != "" {
-			text := "This report shows the mesh while the hook " + job + " runs. It includes the hooks that are deleted afterward."
-			d.Warnings = append(d.Warnings, result.Warning{Text: text})
-		}
-		if worst == nil || slices.Compare(o.rankOf(d), o.rankOf(worst)) >= 0 {
-			worst = d
+		c.hookJob = job
+		if worst.report == nil || slices.Compare(o.rankOf(c.report), o.rankOf(worst.report)) >= 0 {
+			worst = c
 		}
 	}
 	return worst, nil

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 	"github.com/mesh-audit/mesh-audit/internal/lib/yamltext"
@@ -15,8 +13,9 @@ import (
 
 // locateEdits finds the first edit of each changed resource, if the working tree is compared with a Git revision.
 // Errors only leave the line unknown, because loading has already reported them.
-func (o Options) locateEdits(ctx context.Context, d *result.Diff) {
-	if base, _ := o.Sides.Revisions(); base == "" || o.Sides.Head != "" || len(d.Inputs) == 0 {
+func locateEdits(ctx context.Context, c comparison) {
+	d := c.report
+	if base, _ := c.Sides.Revisions(); base == "" || c.Sides.Head != "" || len(d.Inputs) == 0 {
 		return
 	}
 	repo, err := revision.Open(ctx, ".")
@@ -53,13 +52,4 @@ func editedLine(lines []string, kind, field string) int {
 		return 0
 	}
 	return yamltext.FieldLine(document, field)
-}
-
-// nameGeneratorEdits lists the changed files if a blocking report would otherwise name none of them.
-func nameGeneratorEdits(d *result.Diff, files []string) {
-	isLocated := func(in result.Input) bool { return slices.Contains(files, in.Ref().Source.File) }
-	if len(files) > 0 && len(d.Inputs) > 0 && gate.BlocksMerge(d) && !slices.ContainsFunc(d.Inputs, isLocated) {
-		text := "The resources below come from the --render command. Look for the cause in the changed files: " + someFiles(files) + "."
-		d.Warnings = append(d.Warnings, result.Warning{Text: text})
-	}
 }

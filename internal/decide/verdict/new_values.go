@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"context"
+	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
@@ -10,29 +11,34 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
-// tryNewValues renders the new values files that would make the result incomplete, and clears those with which requests work.
-// It ignores the user's conditions, because a new environment has no request to lose and no size to compare with.
-func (o Options) tryNewValues(ctx context.Context, base, head *input.Mesh) error {
+// tryNewValues renders the new values files that would make the result incomplete, and returns the unused files with those cleared
+// whose requests work. It ignores the user's conditions, because a new environment has no request to lose and no size to compare with.
+func (o Options) tryNewValues(ctx context.Context, read *input.Pair) ([]render.UnusedFile, error) {
+	o = o.widened()
 	o.skipsLint = true                                                  // under an assumption, a finding proves no mistake
 	o.Conditions, _ = parseConditions([]string{gate.DefaultConditions}) // they are valid
-	for i := range o.Sides.Rendering.Unused {
-		file := &o.Sides.Rendering.Unused[i]
+	inEveryPhase := func(ctx context.Context, p *input.Pair) (comparison, error) {
+		return o.inWorstHookPhase(ctx, p, o.inEveryOrder)
+	}
+	unused := slices.Clone(read.Unused)
+	for i := range unused {
+		file := &unused[i]
 		if file.Trial == nil || file.Relevance != render.MayBeDeployed {
 			continue
 		}
-		_, d, err := o.widened().repeat(ctx, *file.Trial, base, head)
+		c, err := o.under(ctx, *file.Trial, read, inEveryPhase)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		if d == nil || !effect.HasProxies(d) {
+		if c.report == nil || !effect.HasProxies(c.report) {
 			continue
 		}
-		decision := gate.Decide(d, o.Conditions)
+		decision := gate.Decide(c.report, o.Conditions)
 		if decision.Result == result.GatePassed {
 			file.Relevance = render.Irrelevant
 		} else {
 			file.Gap = effect.MessageOf(file.Gap).Explain("With these values, %s.", describeTrial(decision)).Describe(file.Gap)
 		}
 	}
-	return nil
+	return unused, nil
 }

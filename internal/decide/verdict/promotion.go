@@ -6,7 +6,6 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/promotion"
-	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/input"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 )
@@ -50,11 +49,10 @@ func (r runner) readAgain(ctx context.Context, name string) (base, head *input.M
 	if r.Connect != nil {
 		r.Connect(&sides.Options)
 	}
-	sides.Loaded = func(*load.Result) {}
-	sides.Notef = func(string, ...any) {}
-	base, head, err = sides.Read(ctx)
-	if err != nil || head.Snapshot == nil {
+	sides.Loaded, sides.Notef = nil, nil
+	read, err := sides.Read(ctx)
+	if err != nil || read.Head.Snapshot == nil {
 		return nil, nil
 	}
-	return base, head
+	return read.Base, read.Head
 }

@@ -56,22 +56,46 @@ const passesWithValues = "The change edits a Helm chart that no release refers t
 	"The check also passes with the chart's values files in the repository. This report shows the result for the default values."
 
 // trials returns the assumptions that could turn a passing comparison into a failure.
-func (o Options) trials(d *result.Diff) []render.Trial {
+func (o Options) trials(d *result.Diff, offered []render.Trial) []render.Trial {
 	changed := d.Summary.Changed + d.Summary.IdleChanged + d.Summary.AssumedGatewaysChanged
 	proxiesChange := changed > 0 || len(d.Inputs) > 0 && o.Filter != "" // a policy can hide nothing else
 	matters := map[render.Assumption]bool{
 		render.SameInput: o.SelectsByInput, render.WithValues: true, render.WithoutAdopted: true, render.WithGatewayPods: len(d.Inputs) > 0,
 		render.WithoutOverlays: !proxiesChange, render.WithoutUnconfirmed: proxiesChange || d.Summary.AssumedChanged > 0,
 	}
-	return slices.DeleteFunc(append([]render.Trial{{Assumes: render.SameInput}}, o.Sides.Rendering.Trials...), func(t render.Trial) bool {
+	return slices.DeleteFunc(append([]render.Trial{{Assumes: render.SameInput}}, offered...), func(t render.Trial) bool {
 		return !matters[t.Assumes] || len(o.Conditions) == 0 && t.Assumes != render.SameInput
 	})
 }
 
+// withTrials compares the meshes as they were read, and then under the other assumptions that rendering found.
+func (o Options) withTrials(ctx context.Context, read *input.Pair) (comparison, error) {
+	c, err := o.inEveryOrder(ctx, read)
+	if err != nil {
+		return c, err
+	}
+	// If fewer requests fail with the resources that might only have moved, a blocking gap replaces those failures.
+	if moves, found := find(read.Trials, render.WithMoves); found && gate.FailingRequests(c.report) > 0 {
+		moved, err := o.under(ctx, moves, read, o.inEveryOrder)
+		if err != nil {
+			return c, err
+		}
+		if moved.report != nil && gate.FailingRequests(moved.report) < gate.FailingRequests(c.report) {
+			c = moved
+		}
+	}
+	if err := o.runTrials(ctx, c); err != nil {
+		return c, err
+	}
+	o.applyAccepted(c.report, c.Head) // to the gaps of the trials
+	return c, nil
+}
+
 // runTrials adds a blocking gap for each trial that fails or has no verdict. If a trial's input cannot be loaded or has no
 // proxies, it is not what is deployed, and the trial resolves nothing.
-func (o Options) runTrials(ctx context.Context, base, head *input.Mesh, d *result.Diff) error {
-	trials := o.trials(d)
+func (o Options) runTrials(ctx context.Context, c comparison) error {
+	d := c.report
+	trials := o.trials(d, c.Trials)
 	values, resolves := find(trials, render.WithValues)
 	if o.try(d, values.Resolves).Result != result.GatePassed {
 		return nil
@@ -88,7 +112,7 @@ func (o Options) runTrials(ctx context.Context, base, head *input.Mesh, d *resul
 		if previewed && (passed[digests] || digests[0] == digests[1] && len(d.Groups) == 0) {
 			continue
 		}
-		outcome, blocking, err := o.runTrial(ctx, t, values, base, head)
+		outcome, blocking, err := o.runTrial(ctx, t, values, c.Pair)
 		if err != nil {
 			return err
 		}
@@ -109,8 +133,9 @@ func (o Options) runTrials(ctx context.Context, base, head *input.Mesh, d *resul
 }
 
 // runTrial returns the result of one trial, with a gap if it blocks the check. values is any of the trials WithValues.
-func (o Options) runTrial(ctx context.Context, t, values render.Trial, base, head *input.Mesh) (result.GateResult, []result.Gap, error) {
-	_, d, err := o.widened().repeat(ctx, t, base, head)
+func (o Options) runTrial(ctx context.Context, t, values render.Trial, read *input.Pair) (result.GateResult, []result.Gap, error) {
+	c, err := o.under(ctx, t, read, o.widened().inEveryOrder)
+	d := c.report
 	if err != nil || d == nil || !effect.HasProxies(d) {
 		return result.GateIncomplete, nil, err
 	}
@@ -151,26 +176,20 @@ func (o Options) gapFor(t render.Trial, problem string) result.Gap {
 	return gap
 }
 
-// repeat runs a trial, and returns the sides that it read. The report is nil if they cannot be loaded or have no selected proxy.
-func (o Options) repeat(ctx context.Context, t render.Trial, base, head *input.Mesh) (sides *input.Sides, d *result.Diff, err error) {
-	if sides = new(*o.Sides); t.Assumes != render.SameInput {
-		r := &sides.Rendering
-		r.Trial, r.KeepsMoves = t, r.KeepsMoves || t.Assumes == render.WithMoves
-		r.Variables, sides.SettingsGaps = slices.Concat(r.Variables, t.Variables), slices.Concat(sides.SettingsGaps, t.Gaps)
-		sides.BaseUsesHeadSettings = sides.BaseUsesHeadSettings || len(t.Variables) > 0 // their values can come from the head
-		if sides.BaseInput != nil {
-			sides.BaseInput = new(*sides.BaseInput)
-			sides.BaseInput.Rendering.Variables = slices.Concat(sides.BaseInput.Rendering.Variables, t.Variables)
-		}
-		if base, head, err = sides.Read(ctx); err != nil {
-			return nil, nil, ctx.Err()
-		}
-		head = cmp.Or(repaired(head, o.repair), head)
+// under runs a layer under the assumption of a trial. The report is nil if the meshes cannot be loaded or have no selected proxy.
+func (o Options) under(ctx context.Context, t render.Trial, read *input.Pair, next layer) (comparison, error) {
+	assumed, err := read.Under(ctx, t)
+	if err != nil {
+		return comparison{}, ctx.Err()
 	}
-	if d, err = o.compare(ctx, base, head); errors.Is(err, ErrNoProxy) {
-		err = nil
+	if assumed != read {
+		assumed.Head = cmp.Or(repaired(assumed.Head, o.repair), assumed.Head)
 	}
-	return sides, d, err
+	c, err := next(ctx, assumed)
+	if errors.Is(err, ErrNoProxy) {
+		return comparison{}, nil
+	}
+	return c, err
 }
 
 // try evaluates the conditions without some gaps, and does not modify the report.

@@ -35,8 +35,8 @@ func rewording(t *testing.T) func(*input.Mesh, Options, Analysis) (*result.Diff,
 		again := *d
 		again.Gaps, again.Gates = reword(d.Gaps), nil
 		accept.Apply(&again, o.Accepted, o.Paths)
-		if got := gate.Diff(&again, o.Conditions); got != d.Result {
-			t.Errorf("rewording turns %s into %s", d.Result, got)
+		if got, want := gate.Decide(&again, o.Conditions).Result, gate.Decide(d, o.Conditions).Result; got != want {
+			t.Errorf("rewording turns %s into %s", want, got)
 		}
 		return d, nil
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // Options say where one mesh is, and what is known better than it says itself.
@@ -74,6 +75,8 @@ type Mesh struct {
 	images  map[string][]string
 	origin  *origin            // nil for a cluster, a snapshot or a report
 	asRead  *snapshot.Snapshot // Snapshot before sidecars were assumed; nil if none were requested
+
+	replacements []effect.Replacement // of a head, in all its clusters
 }
 
 // Misuse is an error of what was asked for, not of what was read.

@@ -10,20 +10,14 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/resource/release"
 )
 
-// UsesNamespace reports whether -n describes the input that Read loaded, as it does for kubectl apply and helm install.
-// If not, the flag can only be meant as a filter.
-func (s *Sides) UsesNamespace() bool {
-	return s.usesNamespace || slices.ContainsFunc(s.Delete, func(name string) bool { return strings.Count(name, "/") == 1 })
-}
-
-// watchNamespace sets usesNamespace while files are loaded, before placeholders add other namespaces.
-func (s *Sides) watchNamespace() (stop func()) {
-	loaded := s.Loaded
-	s.Loaded = func(files *load.Result) {
-		s.usesNamespace = s.usesNamespace || s.Namespace != "" && belongsTo(files, s.Namespace)
+// watchNamespace sets Pair.UsesNamespace while files are loaded, before placeholders add other namespaces.
+func (c *comparison) watchNamespace() {
+	c.found.UsesNamespace = slices.ContainsFunc(c.Delete, func(name string) bool { return strings.Count(name, "/") == 1 })
+	loaded := c.Loaded
+	c.Loaded = func(files *load.Result) {
+		c.found.UsesNamespace = c.found.UsesNamespace || c.Namespace != "" && belongsTo(files, c.Namespace)
 		loaded(files)
 	}
-	return func() { s.Loaded = loaded }
 }
 
 // belongsTo reports whether a manifest or Helm chart might have received the namespace as a default, or all manifests are in it.

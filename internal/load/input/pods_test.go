@@ -79,10 +79,10 @@ func TestIdleCronJob(t *testing.T) {
 			idle.Workloads[0].Template = nil
 		}
 		files{"mesh.snap": snapshotFile(t, idle), "mesh.yaml": manifests + policy}.write(t)
-		s := sidesOf(t, "--base=mesh.snap --head=mesh.yaml")
-		base, head := readSides(t, s)
-		if len(base.Snapshot.Pods) != c.pods || len(head.Snapshot.Pods) != c.pods || (problemsOf(s, head) != "") != c.blocks {
-			t.Errorf("%s: got %d and %d pods, with %q", name, len(base.Snapshot.Pods), len(head.Snapshot.Pods), problemsOf(s, head))
+		read := readPair(t, sidesOf(t, "--base=mesh.snap --head=mesh.yaml"))
+		base, head := read.Base, read.Head
+		if len(base.Snapshot.Pods) != c.pods || len(head.Snapshot.Pods) != c.pods || (problemsOf(read) != "") != c.blocks {
+			t.Errorf("%s: got %d and %d pods, with %q", name, len(base.Snapshot.Pods), len(head.Snapshot.Pods), problemsOf(read))
 		}
 	}
 }

@@ -28,7 +28,7 @@ func (c *comparison) preview(ctx context.Context) (base, head *Mesh, err error) 
 		if c.On != "" {
 			mesh := all.files.Snapshot()
 			c.placeAsDeployed(mesh, files)
-			all = &reading{label: c.baseRead.label + " on " + all.label, files: overlay.Merge(all.files, mesh, files, overlay.Options{})}
+			all = &reading{label: c.baseRead.label + " on " + all.label, files: c.baseRead.mergeInto(all, mesh, overlay.Options{})}
 		}
 		return c.merged(ctx, all, nil, nothing, [2]string{all.label, nothing.label + " on " + all.label})
 	}

@@ -239,13 +239,13 @@ func (c *comparison) mesh(ctx context.Context, r *reading, overrides snapshot.Ov
 	case r.report != nil:
 		return out, nil
 	case r.live:
-		if c.live == nil {
+		if c.found.live == nil {
 			var err error
-			if c.live, err = c.Live(ctx); err != nil {
+			if c.found.live, err = c.Live(ctx); err != nil {
 				return nil, err
 			}
 		}
-		snap := *c.live
+		snap := *c.found.live
 		out.Snapshot = &snap
 	case r.files.Saved != nil:
 		laid := onSnapshot(r.files, overrides, c.inject)

@@ -156,7 +156,8 @@ func (o *Options) addRemote(ctx context.Context, name string, versions []*remote
 		change := &render.Change{Base: manifests[0].files.Rendering, Head: manifests[1].files.Rendering, SeesRemovals: true}
 		bindUnread(snapshots[1], manifests[1].files.Releases, manifests[1].mesh.tree)
 		addHiddenChanges(change, snapshots[0], snapshots[1])
-		o.Rendering.Replacements = slices.Concat(o.Rendering.Replacements, change.Replacements(snapshots[1].Gaps))
+		head := manifests[1].mesh
+		head.replacements = slices.Concat(head.replacements, change.Replacements(snapshots[1].Gaps))
 	}
 	for i, v := range manifests {
 		v.attach(name, snapshots[i])

@@ -21,7 +21,7 @@ func (c *comparison) checkRevisions(base, head *Mesh) {
 	}
 	assumesLabel := func(namespace string) bool { return base.origin != nil && !base.origin.labels[namespace] }
 	change := revisions.Change{Base: base.Snapshot, Head: head.Snapshot, AssumesLabel: assumesLabel}
-	c.warnings = slices.Concat(c.warnings, change.Warnings(), unappliedFlags(head.Snapshot))
+	c.found.Warnings = slices.Concat(c.found.Warnings, change.Warnings(), unappliedFlags(head.Snapshot))
 	c.revisions = change.Compare()
 	if gaps := c.revisions.Gaps; len(gaps) > 0 {
 		head.Snapshot = new(*head.Snapshot)

@@ -4,13 +4,11 @@ import (
 	"context"
 	"slices"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/sets"
-
 	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/install"
 	"github.com/mesh-audit/mesh-audit/internal/load/overlay"
 	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // canMerge reports manifests without running pods. Other manifests are merged with them before anything is synthesized.
@@ -19,7 +17,7 @@ func (r *reading) canMerge() bool { return r != nil && r.manifests() && !placeho
 // merged makes both sides from the manifests of rest: the base with those of before, and the head with those of after.
 // Without an earlier revision, before is nil.
 func (c *comparison) merged(ctx context.Context, rest, before, after *reading, labels [2]string) (base, head *Mesh, err error) {
-	mesh := c.relevantTo(after.files, *rest.files).Snapshot()
+	mesh := rest.files.Snapshot()
 	mesh.Overrides = c.forBase
 	var revisions *overlay.Revisions
 	if before == nil {
@@ -31,9 +29,9 @@ func (c *comparison) merged(ctx context.Context, rest, before, after *reading, l
 	}
 	gone, _ := c.deletions(mesh, after.files) // deleteSynthesized reports the names that the completed mesh lacks too
 	a := &reading{label: labels[0], tree: before.tree}
-	a.files = overlay.Merge(rest.files, mesh, before.files, overlay.Options{Revisions: revisions})
+	a.files = before.mergeInto(rest, mesh, overlay.Options{Revisions: revisions})
 	b := &reading{label: labels[1], tree: after.tree}
-	b.files = overlay.Merge(rest.files, mesh, after.files, overlay.Options{Revisions: revisions, Delete: gone})
+	b.files = after.mergeInto(rest, mesh, overlay.Options{Revisions: revisions, Delete: gone})
 	install.ResolveEnvironment(a.files.Objects)
 	install.ResolveEnvironment(b.files.Objects)
 	if c.Idle != IdleInComparison {
@@ -46,21 +44,13 @@ func (c *comparison) merged(ctx context.Context, rest, before, after *reading, l
 	return base, head, c.deleteSynthesized(base, head, after.files)
 }
 
-// relevantTo omits the manifests that applying files cannot affect, because indexing them all costs about 4% of a small diff.
-// Deletions, earlier revisions and exported resources can affect other kinds.
-func (c *comparison) relevantTo(files *load.Result, rest load.Result) *load.Result {
-	if c.overlaid == nil || len(c.Delete) > 0 || c.Prune != nil {
-		return &rest
+// mergeInto returns the manifests of both readings. r adopts their summary, in which reportUnanalyzed looks for hidden edits.
+func (r *reading) mergeInto(below *reading, mesh *snapshot.Snapshot, o overlay.Options) *load.Result {
+	all := overlay.Merge(below.files, mesh, r.files, o)
+	if r.files.Rendering != nil {
+		r.files.Rendering = all.Rendering
 	}
-	kinds := sets.New[string]()
-	for _, o := range files.Objects {
-		kinds.Insert(o.Obj.GetObjectKind().GroupVersionKind().Kind)
-	}
-	rest.Objects = slices.DeleteFunc(slices.Clone(rest.Objects), func(o load.Object) bool {
-		m, ok := o.Obj.(metav1.Object)
-		return ok && m.GetCreationTimestamp().Time.IsZero() && !kinds.Has(o.Obj.GetObjectKind().GroupVersionKind().Kind)
-	})
-	return &rest
+	return all
 }
 
 // separately completes two versions as single meshes, for the commands that do not compare them. The head decides on injection.

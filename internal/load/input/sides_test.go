@@ -109,13 +109,19 @@ func sidesOf(t *testing.T, flags string) *input.Sides {
 	return s
 }
 
-func readSides(t *testing.T, s *input.Sides) (base, head *input.Mesh) {
+func readPair(t *testing.T, s *input.Sides) *input.Pair {
 	t.Helper()
-	base, head, err := s.Read(t.Context())
+	read, err := s.Read(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	return base, head
+	return read
+}
+
+func readSides(t *testing.T, s *input.Sides) (base, head *input.Mesh) {
+	t.Helper()
+	read := readPair(t, s)
+	return read.Base, read.Head
 }
 
 // servicesOf lists the Services in namespace shop.
@@ -145,16 +151,16 @@ func checkSides(t *testing.T, rows []row) {
 		s := sidesOf(t, r.flags)
 		var services, messages string
 		s.Notef = func(format string, args ...any) { messages += fmt.Sprintf(format, args...) }
-		var base, head *input.Mesh
+		var read *input.Pair
 		err := s.Check()
 		if err == nil {
-			base, head, err = s.Read(t.Context())
+			read, err = s.Read(t.Context())
 		}
 		if err != nil {
 			messages = err.Error()
 		} else {
-			services = servicesOf(base) + " -> " + servicesOf(head)
-			messages += problemsOf(s, head)
+			services = servicesOf(read.Base) + " -> " + servicesOf(read.Head)
+			messages += problemsOf(read)
 		}
 		if services != r.services || !strings.Contains(messages, r.message) || r.message == "" && messages != "" {
 			t.Errorf("%s: got %q with %q, want %q with %q", r.flags, services, messages, r.services, r.message)
@@ -162,11 +168,11 @@ func checkSides(t *testing.T, rows []row) {
 	}
 }
 
-func problemsOf(s *input.Sides, head *input.Mesh) (text string) {
-	for _, warning := range s.Warnings() {
+func problemsOf(read *input.Pair) (text string) {
+	for _, warning := range read.Warnings {
 		text += warning.Text
 	}
-	for _, gap := range head.Snapshot.Gaps {
+	for _, gap := range read.Head.Snapshot.Gaps {
 		if gap.Blocking() {
 			text += gap.Text
 		}
@@ -341,9 +347,7 @@ func TestUsesNamespace(t *testing.T) {
 		"-f=bare.yaml -n=shop": true, "-f=pay.yaml -n=shop": true, "--delete=svc/cart -n=shop": true,
 		"-f=bare.yaml": false, "-f=pay.yaml -n=front": false, "-f=two.yaml -n=shop": false,
 	} {
-		s := sidesOf(t, flags)
-		readSides(t, s)
-		if s.UsesNamespace() != want {
+		if readPair(t, sidesOf(t, flags)).UsesNamespace != want {
 			t.Errorf("%s: want %t", flags, want)
 		}
 	}

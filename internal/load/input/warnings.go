@@ -10,16 +10,16 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
-// Warnings describes options that are valid but probably do not compare what the user intends.
-func (s *Sides) Warnings() []result.Warning {
+// undetectedDeletions warns of a directory that is applied on top of another, which is valid but probably not intended.
+func (s *Sides) undetectedDeletions() []result.Warning {
 	hasBaseDirectory := isDirectory(s.Base) && namesPath(s.Base)
 	if s.Head != "" || s.Prune != nil || !hasBaseDirectory || s.Kustomize == "" && !slices.ContainsFunc(s.Filenames, isDirectory) {
-		return s.warnings
+		return nil
 	}
-	return append(slices.Clip(s.warnings), result.Warning{
+	return []result.Warning{{
 		Text: "Deleted resources are not detected, because the -f and -k manifests are applied on top of --base. " +
 			"To compare two complete directories, use --head instead.",
-	})
+	}}
 }
 
 // replacedClusters warns of each --remote path that replaces a snapshot's cluster on both sides, which hides that cluster's changes.

@@ -53,8 +53,9 @@ func Merge(below *load.Result, mesh *snapshot.Snapshot, files *load.Result, o Op
 	out.GatewayPatches = copyObjects(slices.Concat(below.GatewayPatches, files.GatewayPatches))
 	out.Rendering = cmp.Or(files.Rendering, below.Rendering)
 	if files.Rendering != nil && below.Rendering != nil {
-		files.Rendering.Include(below.Rendering)
-		files.Rendering.Unanalyzed = append(files.Rendering.Unanalyzed, load.UsedProviderResources(files.Rendering.ProviderResources, kept)...)
+		out.Rendering = new(*files.Rendering)
+		out.Rendering.Include(below.Rendering)
+		out.Rendering.Unanalyzed = slices.Concat(files.Rendering.Unanalyzed, load.UsedProviderResources(files.Rendering.ProviderResources, kept))
 	}
 	return &out
 }

@@ -26,18 +26,9 @@ type Comparison struct {
 	Exemptions func() []Exemption
 	// KeepsMoves keeps the removed resources that might be deployed from a source that cannot be read, with a blocking gap.
 	KeepsMoves bool
-	// Trial is zero in the first comparison. Loading both sides sets Trials to those that apply to the input.
-	Trial  Trial
-	Trials []Trial
-	// HookPhase is zero in the first reading. Loading both sides sets HookJobs to those of their summaries.
+	// Trial and HookPhase are zero in the first reading.
+	Trial     Trial
 	HookPhase HookPhase
-	HookJobs  []string
-	// Unused is set by loading two revisions. See Account.
-	Unused []UnusedFile
-	// GeneratorEdits is set by loading two Git revisions with --render. It lists the changed files.
-	GeneratorEdits []string
-	// Replacements is set by loading two revisions. See Change.Replacements.
-	Replacements []effect.Replacement
 }
 
 // Assumption is another guess about what is deployed.
