@@ -8,7 +8,6 @@ import (
 	"strconv"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
@@ -51,7 +50,7 @@ func withMaskedFingerprints(baseline []result.Finding, list []*finding) []result
 	return baseline
 }
 
-// decodedObjects returns a resource's spec field as generic JSON, followed by its forms without masks and with those of format 19.
+// decodedObjects returns a resource's spec field as generic JSON, followed by its forms without masks and with those of earlier formats.
 func decodedObjects(snap *snapshot.Snapshot, ref result.Ref) (forms []any) {
 	cluster := snap.OfCluster(ref.Cluster)
 	text, _ := json.Marshal(cluster.SpecOf(snapshot.Key{Kind: ref.Kind, Namespace: ref.Namespace, Name: ref.Name}))
@@ -65,9 +64,14 @@ func decodedObjects(snap *snapshot.Snapshot, ref result.Ref) (forms []any) {
 		text = plain
 		add(plain)
 	}
-	earlier := credential.Masker{Keep: snapshot.HasVariable, IsFormat19: true}
-	if masked := earlier.JSON(text); masked != nil {
-		add(masked)
+	for format := snapshot.MaskedFormat; format < snapshot.CurrentMasksFormat; format++ {
+		earlier := snapshot.EarlierMasker(format)
+		if format > snapshot.MaskedFormat {
+			earlier.Granted = cluster.Credentials
+		}
+		if masked := earlier.JSON(text); masked != nil {
+			add(masked)
+		}
 	}
 	return forms
 }

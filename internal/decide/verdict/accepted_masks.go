@@ -15,20 +15,23 @@ func withCurrentMasks(files []*accept.File, base, head *snapshot.Snapshot) ([]*a
 	if base == nil || head == nil || !slices.ContainsFunc(files, (*accept.File).ComparesEdits) {
 		return files, nil
 	}
-	earlierHead, values := head.MaskedAs(snapshot.MaskedFormat)
-	if !values.With(head.AllCredentials()).HasValues() {
-		return files, nil
+	for format := snapshot.MaskedFormat; format < snapshot.CurrentMasksFormat; format++ {
+		earlierHead, values := head.MaskedAs(format)
+		if !values.With(head.AllCredentials()).HasValues() {
+			continue
+		}
+		earlierBase, _ := base.MaskedAs(format)
+		earlier, err := compareResources(earlierBase, earlierHead)
+		if err != nil {
+			return nil, err
+		}
+		current, err := compareResources(base, head)
+		if err != nil {
+			return nil, err
+		}
+		files = accept.UpgradeMasks(files, earlier, current)
 	}
-	earlierBase, _ := base.MaskedAs(snapshot.MaskedFormat)
-	earlier, err := compareResources(earlierBase, earlierHead)
-	if err != nil {
-		return nil, err
-	}
-	current, err := compareResources(base, head)
-	if err != nil {
-		return nil, err
-	}
-	return accept.UpgradeMasks(files, earlier, current), nil
+	return files, nil
 }
 
 // compareResources predicts no proxy.

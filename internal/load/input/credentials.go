@@ -19,7 +19,7 @@ func maskReport(report *result.Audit, other *snapshot.Snapshot) *credential.Know
 	m := snapshot.NewMasker()
 	var earlier *credential.Known
 	if other != nil {
-		_, earlier = other.MaskedAs(snapshot.MaskedFormat)
+		_, earlier = other.MaskedAs(max(report.ObjectsFormat, snapshot.MaskedFormat))
 		m.Granted = other.AllCredentials()
 	}
 	for i := range report.Objects {

@@ -16,7 +16,7 @@ func credentials(c *coder, s *snapshot.Snapshot) {
 	switch {
 	case c.format < snapshot.MaskedFormat:
 		s.HasEarlierMasks = true
-	case c.format < snapshot.CurrentMasksFormat:
+	case c.format == snapshot.MaskedFormat:
 		s.HasEarlierMasks = true
 		list(c, (*[]*credential.Table)(&matches), tableOfFormat19)
 	default:

@@ -17,7 +17,7 @@ func (m *Masker) Variable(name, value string) string {
 	if strings.HasPrefix(name, "ISTIO_META_") {
 		return m.metadata(name, value)
 	}
-	if name == PathName && !m.IsFormat19 {
+	if name == PathName && !m.isFormat19() {
 		return m.paths(value)
 	}
 	if value == "" || name != "" && name != "PROXY_CONFIG" {
@@ -40,8 +40,8 @@ func (m *Masker) config(text string) string {
 		return m.prose(text)
 	}
 	keeps := func(value string) bool { return isBlanked(value) || m.Keep != nil && m.Keep(value) }
-	inner := Masker{Keep: keeps, Granted: m.Granted, IsFormat19: m.IsFormat19}
-	if m.IsFormat19 {
+	inner := Masker{Keep: keeps, Granted: m.Granted, Format: m.Format}
+	if m.isFormat19() {
 		tree = inner.configOfFormat19(tree, "", "")
 	} else {
 		tree = inner.node(tree, place{})

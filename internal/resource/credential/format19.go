@@ -7,6 +7,8 @@ import (
 
 // This file has the masks of format 19 that no current rule produces. Stored files contain them, so they must not change.
 
+func (m *Masker) isFormat19() bool { return m.Format == 19 }
+
 var cookieOfFormat19 = regexp.MustCompile(`(?:([\w.-]+)=)?([^;]+)`)
 
 func (m *Masker) cookiesOfFormat19(text string) string {

@@ -90,8 +90,8 @@ type Masker struct {
 	Keep func(value string) bool
 	// Granted has the values that policies require, which are then masked in other resources too. It can be nil.
 	Granted *Known
-	// IsFormat19 selects the masks that the files of snapshot format 19 and its release have.
-	IsFormat19 bool
+	// Format selects the masks that the files of an earlier snapshot format and its release have. 0 selects the current masks.
+	Format int
 
 	values  map[string]string // by mask
 	granted map[string]bool   // masks

@@ -29,7 +29,7 @@ func MightBeInPath(text string) bool { return len(text) > minRandom && longRun.M
 func (m *Masker) pathsIn(text string, at place) string {
 	isURL := strings.Contains(text, "://")
 	isIdentity := isURL && at.level == public && at.parent != "url" && at.parent != "uri"
-	if m.IsFormat19 || isIdentity || !strings.Contains(text, "/") && !at.isPath {
+	if m.isFormat19() || isIdentity || !strings.Contains(text, "/") && !at.isPath {
 		return text
 	}
 	kind := at.kind

@@ -20,6 +20,11 @@ var (
 	standardHeader = regexp.MustCompile(`(?i)^(host|origin|user-agent|content-type|accept(-.*)?|forwarded|x-requested-with|` +
 		`x-forwarded-(for|host|port|proto|client-cert))$`)
 	separatedLabel = regexp.MustCompile(`^[a-z0-9]+([._-][a-z0-9]+)+$`)
+	// identityName matches the words of a name that identifies a tenant, a user, a build or an experiment.
+	// A content security policy has the hashes of a build's scripts.
+	identityName = regexp.MustCompile(`\b(tenant|org|organi[sz]ation|customer|account|company|workspace|project|team|` +
+		`user|member|employee|build|commit|git|release|revision|version|image|deployment|etag|security policy|` +
+		`experiment|exp|ab|ab test|variant|cohort) ?(id|uu?id|guid|name|key|hash|sha|digest)?( header)?$`)
 	// selectorWords cancel the evidence of a word such as "key", as in x-routing-key.
 	selectorWords = strings.Fields(`routing route partition shard cache affinity tenant experiment canary variant preview
 		ab exp feature flag idempotency sticky build commit release`)
@@ -29,12 +34,29 @@ var (
 	proofWords = strings.Fields(`auth authn authentication signature sig hmac jwt bearer verify sid`)
 )
 
-// adjust applies the purpose of the current value to the level of its name.
+// adjust returns the level of the current value, given that of its name.
 func (m *Masker) adjust(name string, l level) level {
+	return m.requireIdentity(name, m.applyPurpose(name, l))
+}
+
+// requireIdentity leaves a UUID or hash readable only if its name says what it identifies.
+// Under any other name, it can be the secret with which a CDN proves itself to a route.
+func (m *Masker) requireIdentity(name string, l level) level {
+	const sinceFormat = 21
+	isSetting := name == "" && m.purpose != selects
+	isEarlier := m.Format != 0 && m.Format < sinceFormat
+	if l != described || isSetting || isEarlier || identityName.MatchString(strings.Join(wordsOf(name), " ")) {
+		return l
+	}
+	return unnamed
+}
+
+// applyPurpose applies the purpose of the current value to the level of its name.
+func (m *Masker) applyPurpose(name string, l level) level {
 	switch {
-	case m.IsFormat19 && l == described:
+	case m.isFormat19() && l == described:
 		return public
-	case m.IsFormat19, l == public, l == cookies, l == certain:
+	case m.isFormat19(), l == public, l == cookies, l == certain:
 		return l
 	case m.purpose == grants && !standardHeader.MatchString(name):
 		return granting

@@ -68,7 +68,7 @@ func (m *Masker) document(text string, afterColon level) string {
 // embeddedJSON masks a document without changing its layout.
 func (m *Masker) embeddedJSON(text string) string {
 	tree, _ := decode([]byte(text)) // it is valid
-	inner := Masker{Keep: m.Keep, Granted: m.Granted, IsFormat19: m.IsFormat19}
+	inner := Masker{Keep: m.Keep, Granted: m.Granted, Format: m.Format}
 	inner.node(tree, place{level: unnamed, isOpaque: true})
 	for _, mask := range longestFirst(inner.values) {
 		secret := inner.values[mask]

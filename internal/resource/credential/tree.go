@@ -112,10 +112,10 @@ func (m *Masker) object(fields map[string]any, at place) {
 	}
 	at.denies = at.denies != (fields["invert_match"] == true || fields["invertMatch"] == true)
 	pair, isPair := pairOf(fields, at)
-	if at.name != "" && !m.IsFormat19 { // a tag that reads a header or variable has two names
+	if at.name != "" && !m.isFormat19() { // a tag that reads a header or variable has two names
 		pair.level = max(pair.level, at.level)
 	}
-	if isPair && at.isSentToProvider(pair.name) && !m.IsFormat19 {
+	if isPair && at.isSentToProvider(pair.name) && !m.isFormat19() {
 		pair.level = certain
 	}
 	typeName, _ := fields["type"].(string)
@@ -258,7 +258,7 @@ func (m *Masker) leaf(text string, at place) string {
 		return m.encoded(text, at)
 	}
 	m.purpose = at.purpose
-	if at.name == "" || at.purpose == grants && at.denies || m.IsFormat19 {
+	if at.name == "" || at.purpose == grants && at.denies || m.isFormat19() {
 		m.purpose = carries
 	}
 	at.level = m.adjust(at.name, at.level)

@@ -54,7 +54,7 @@ func (m *Masker) value(text string, l level) string {
 		return text
 	case (l == possible || l == granting) && selfDescribed.MatchString(text):
 		return m.mask(text)
-	case l == cookies && m.IsFormat19:
+	case l == cookies && m.isFormat19():
 		return m.cookiesOfFormat19(text)
 	case l == cookies:
 		return replaceGroups(cookiePattern, text, m.cookie)
@@ -77,9 +77,9 @@ func (m *Masker) cookie(groups []string) string {
 	if own == cookies {
 		own = unnamed
 	}
-	own = m.adjust(groups[1], own)
+	own = m.applyPurpose(groups[1], own)
 	if own != unnamed || m.purpose == selects || isCookieLabel(groups[1], groups[2]) {
-		return m.value(groups[2], own)
+		return m.value(groups[2], m.requireIdentity(groups[1], own))
 	}
 	if isPassphrase(groups[2]) {
 		return m.mask(groups[2])
@@ -104,7 +104,7 @@ func (m *Masker) word(word string, l level) string {
 		// Policies read the claims, which are no credential without the signature.
 		return strings.Replace(word, token[2], m.mask(token[2]), 1)
 	}
-	isCovered := l.covers(word) || l > public && !m.IsFormat19 && hasRandomCapitals(word) && !isContentHash(word)
+	isCovered := l.covers(word) || l > public && !m.isFormat19() && hasRandomCapitals(word) && !isContentHash(word)
 	isCertainGrant := m.purpose == grants && l == certain // even if it looks like an address
 	if isCertainGrant || isCovered && !isLocation(word, l) {
 		return m.mask(word)

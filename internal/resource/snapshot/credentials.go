@@ -18,7 +18,7 @@ const (
 	// MaskedFormat is the first format of snapshot files and saved reports in which credentials are masked.
 	MaskedFormat = 19
 	// CurrentMasksFormat is the first format with the masks of this release.
-	CurrentMasksFormat = 20
+	CurrentMasksFormat = 21
 )
 
 // NewMasker returns a Masker that keeps the placeholders of variables.
@@ -26,9 +26,10 @@ func NewMasker() *credential.Masker { return &credential.Masker{Keep: HasVariabl
 
 // MaskCredentials masks the credentials in one cluster's resources, and adds them to Credentials. A mask stays as it is.
 // Build does this, so only a snapshot from a file needs it.
-func (s *Snapshot) MaskCredentials() {
-	m := NewMasker()
-	configs := NewMasker() // a collector's header can be a plain word, which must stay in the texts of gaps
+func (s *Snapshot) MaskCredentials() { s.maskWith(NewMasker(), NewMasker()) }
+
+// maskWith takes two new Maskers, because a collector's header can be a plain word, which must stay in the texts of gaps.
+func (s *Snapshot) maskWith(m, configs *credential.Masker) {
 	s.rewrite(rewriter{spec: m.JSON, variable: configs.Variable})
 	s.Credentials = s.Credentials.With(configs.Known())
 	m.Granted = s.Credentials.With(m.Known())

@@ -2,14 +2,30 @@ package snapshot
 
 import (
 	"regexp"
+	"slices"
 
 	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 )
 
+// EarlierMasker is like NewMasker, for a format from MaskedFormat up to CurrentMasksFormat.
+func EarlierMasker(format int) *credential.Masker {
+	return &credential.Masker{Keep: HasVariable, Format: format}
+}
+
 // MaskedAs returns a copy of the mesh with the masks of a format before CurrentMasksFormat, and the values behind those masks.
 // It serves only to recognize what such a file has stored. No report may be based on it.
 func (s *Snapshot) MaskedAs(format int) (*Snapshot, *credential.Known) {
-	m := &credential.Masker{Keep: HasVariable, IsFormat19: true}
+	if format > MaskedFormat {
+		out := s
+		for name, cluster := range s.Unmasked().Clusters() {
+			masked := *cluster
+			masked.Gaps = slices.Clone(masked.Gaps)
+			masked.maskWith(EarlierMasker(format), EarlierMasker(format))
+			out = out.WithCluster(name, &masked)
+		}
+		return out, out.AllCredentials()
+	}
+	m := EarlierMasker(MaskedFormat)
 	r := rewriter{spec: m.JSON, variable: m.Variable}
 	if format < MaskedFormat { // it had only the "x" in configurations
 		r.spec = func([]byte) []byte { return nil }
@@ -28,12 +44,12 @@ func (s *Snapshot) MaskedAs(format int) (*Snapshot, *credential.Known) {
 // blankedValue matches the "x" that earlier formats have instead of a value in a configuration.
 var blankedValue = regexp.MustCompile(`[:-] ?"?x+["\n]`)
 
-// UpdateMasks replaces the masks of an earlier format with the current ones, wherever another mesh has their values.
+// UpdateMasks replaces the masks of MaskedFormat with the current ones, wherever another mesh has their values.
 // It reports whether a configuration still has a value that cannot be compared.
 func (s *Snapshot) UpdateMasks(other *Snapshot) (hasBlankedValue bool) {
 	_, earlier := other.MaskedAs(MaskedFormat)
 	known := s.AllCredentials().With(other.AllCredentials())
-	m := credential.Masker{Keep: HasVariable, IsFormat19: true}
+	m := EarlierMasker(MaskedFormat)
 	configs := map[string]string{} // of the other mesh, by their earlier form
 	other.rewritten(rewriter{spec: func([]byte) []byte { return nil }, variable: func(name, value string) string {
 		configs[m.Variable(name, known.Reveal(value))] = value

@@ -153,7 +153,8 @@ type Snapshot struct {
 	MentionsUnread bool `json:"-"`
 	// PredatesFormat19 is true if the snapshot file lacks filtered scrapes, CaptureDefaults and the addresses of some ztunnels.
 	PredatesFormat19 bool `json:"-"`
-	// HasEarlierMasks is true if some resources come from a snapshot file that predates CurrentMasksFormat.
+	// HasEarlierMasks is true if some resources come from a snapshot file of MaskedFormat or less.
+	// Later formats only add masks, which reading a file does too.
 	HasEarlierMasks bool `json:"-"`
 
 	InvalidCABundles []InvalidCABundle
