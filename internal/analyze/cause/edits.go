@@ -26,6 +26,7 @@ type Site struct {
 	Proxy   *mesh.Proxy
 	Cluster envoy.ClusterName // zero: the call came to none
 	Host    string            // of the service; empty: none has the name that was called
+	Alias   string            // the ExternalName Service that leads to Host, if the request names it
 	Asked   string            // the name that was called
 	Port    int               // that was called
 	HTTP    bool
@@ -250,8 +251,14 @@ func (s *site) ofSidecar(c *result.Cause) []result.Fix {
 	if snapshot.HasVariable(host) { // the real name is unknown
 		host = "*"
 	}
-	return []result.Fix{{Object: c.Object, Field: fmt.Sprintf("spec.egress[%d].hosts", index),
-		YAML: yamltext.Sprintf("- %s", found.Namespace+"/"+host)}}
+	var entries []string
+	if s.Alias == "" || s.Known(s.Proxy, s.Host) == nil {
+		entries = append(entries, yamltext.Sprintf("- %s", found.Namespace+"/"+host))
+	}
+	if s.Alias != "" && host != "*" { // istiod matches it against the entries for the target's namespace (SC-13)
+		entries = append(entries, yamltext.Sprintf("- %s", found.Namespace+"/"+s.Alias))
+	}
+	return []result.Fix{{Object: c.Object, Field: fmt.Sprintf("spec.egress[%d].hosts", index), YAML: strings.Join(entries, "\n")}}
 }
 
 // ofListeners lets the listeners of a Gateway take routes of all namespaces, or gives those that
