@@ -51,6 +51,61 @@ func TestDelegateWithoutRoot(t *testing.T) {
 	})
 }
 
+// Without the root, a shift passes only if the new pods accept all that the old ones did.
+func TestDelegateShiftsToOtherPods(t *testing.T) {
+	split := func(old, next string) string {
+		return meshtest.Object("VirtualService", "shop/part", "http: [{route: [{destination: {host: pay, subset: v1}, weight: "+old+"}, "+
+			"{destination: {host: pay, subset: v2}, weight: "+next+"}]}]")
+	}
+	pods := func(version, port string) string {
+		return meshtest.Workload{Name: "shop/pay-" + version, Ports: "{containerPort: " + port + "}"}.String()
+	}
+	istio := func(version string, spec ...string) string {
+		selector := "selector: {matchLabels: {version: " + version + ", app: pay}}"
+		return meshtest.Object("AuthorizationPolicy", "shop/pay-"+version, append(spec, selector)...)
+	}
+	network := func(version, rules string) string {
+		return meshtest.Object("NetworkPolicy", "shop/pay-"+version, "ingress: ["+rules+"]",
+			"podSelector: {matchExpressions: [{key: version, operator: In, values: ["+version+"]}], matchLabels: {app: pay}}")
+	}
+	const edge, office = "rules: [{from: [{source: {namespaces: [edge]}}]}]", "rules: [{from: [{source: {namespaces: [office]}}]}]"
+	const anyPod = "{from: [{namespaceSelector: {}}]}"
+	closed, both := meshtest.Object("AuthorizationPolicy", "shop/closed"), pods("v1", "8080")+pods("v2", "8080")
+	shift := func(name, rest string, want int) lawCase {
+		return lawCase{name: name, base: rest + split("100", "0"), head: rest + split("0", "100"), want: want}
+	}
+	service := meshtest.Object("Service", "shop/pay", "selector: {app: pay}", "ports: [{name: http, port: 80, targetPort: 8080}]") +
+		meshtest.Object("DestinationRule", "shop/pay", "host: pay",
+			"subsets: [{name: v1, labels: {version: v1}}, {name: v2, labels: {version: v2}}]")
+	runLawCases(t, lawMesh+service, []lawCase{
+		shift("no policy", both, passes),
+		shift("equal policies", both+closed+istio("v1", edge)+istio("v2", edge), passes),
+		shift("only the old pods are restricted", both+istio("v1", edge), passes),
+		shift("equal NetworkPolicies", both+network("v1", anyPod)+network("v2", anyPod), passes),
+		shift("neither lists the port", pods("v1", "9090")+pods("v2", "9090"), passes),
+		shift("only the old pods are allowed", both+closed+istio("v1", edge), noVerdict),
+		shift("other clients", both+istio("v1", edge)+istio("v2", office), noVerdict),
+		shift("DENY policy", both+istio("v2", edge, "action: DENY"), noVerdict),
+		shift("NetworkPolicy", both+network("v1", anyPod)+network("v2", ""), noVerdict),
+		shift("another port", pods("v1", "8080")+pods("v2", "9090"), noVerdict),
+	})
+}
+
+// A Service without pods answered no request, so no gateway can lose one.
+func TestCorrectedSelectorBehindMissingGateway(t *testing.T) {
+	search := func(app string) string {
+		return meshtest.Object("Service", "shop/search", "selector: {app: "+app+"}", "ports: [{name: http, port: 80, targetPort: 8080}]")
+	}
+	mesh := meshtest.Namespaces("shop") + meshtest.Workload{Name: "shop/search", Ports: "{containerPort: 8080}"}.String() +
+		meshtest.Object("AuthorizationPolicy", "shop/search", "selector: {matchLabels: {app: search}}",
+			"rules: [{from: [{source: {namespaces: [shop, edge]}}]}]") +
+		appWithService("shop/web") + publicRoute("shop/site", "www.example.com", "web") + publicRoute("shop/find", "find.example.com", "search")
+	runLawCases(t, mesh, []lawCase{
+		{name: "corrected", base: search("serach"), head: search("search")},
+		{name: "misspelled", base: search("search"), head: search("serach"), want: breaks},
+	})
+}
+
 func TestWorkingAdditionsAreNoMistakes(t *testing.T) {
 	stats := meshtest.Object("Service", "shop/stats", "selector: {app: cart}",
 		"ports: [{name: http-stats, port: 15090, targetPort: http-envoy-prom}]")
@@ -62,11 +117,16 @@ func TestWorkingAdditionsAreNoMistakes(t *testing.T) {
 				"rules: [{to: [{operation: {methods: [GET]}}]}]")
 	}
 	const http = ", {name: http, port: 8080}"
+	denying := func(operation string) string {
+		return replacedOnce(t, pay(http), "rules: [{to: [{operation: {methods: [GET]}", "action: DENY, rules: [{to: [{operation: "+operation)
+	}
 	runLawCases(t, lawMesh, []lawCase{
 		{name: "sidecar's port", head: stats, absent: "MA1020"},
 		{name: "no sidecar", base: plain, head: plain + strings.Replace(stats, "shop", "plain", 1), want: breaks, pattern: "MA1020"},
 		{name: "closed port", head: pay(http)},
 		{name: "closed port with a client", head: pay(http) + clientOf("shop/probe", "tcp://pay:9999", ""), want: breaks},
+		{name: "DENY rule closes a port", head: denying("{paths: [/admin]}"), want: breaks, pattern: "MA1016"},
+		{name: "DENY rule names its port", head: denying("{paths: [/admin], ports: ['8080']}"), absent: "MA1016"},
 		{name: "no open port", head: pay(""), want: breaks, pattern: "MA1016"},
 	})
 }
