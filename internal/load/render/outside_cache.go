@@ -1,6 +1,10 @@
 package render
 
-import "github.com/mesh-audit/mesh-audit/internal/load/render/source"
+import (
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+)
 
 // outsideCache has what the files outside the environments share, because a change can add thousands of them.
 // Each path is a source.Path.Key, because the Paths of different calls of Open are not equal. The zero value is ready to use.
@@ -16,6 +20,7 @@ type outsideCache struct {
 	applications byPath[*newApplication]
 	workloads    []document               // see repositoryWorkloads
 	gateways     map[source.ID][]document // see gatewayResources
+	gatewayHomes sets.Set[string]         // see gatewayNamespaces
 	moved        claims                   // see mayBeMovedToUsedNamespace
 	istiod       *istiodEdit              // see editedIstiod
 }

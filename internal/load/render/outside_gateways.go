@@ -1,0 +1,123 @@
+package render
+
+import (
+	"bytes"
+	"cmp"
+	"regexp"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/terraform"
+)
+
+var (
+	// gatewayChart matches a reference to one of Istio's gateway charts, or the gateways of an IstioOperator or a chart's template.
+	gatewayChart = regexp.MustCompile(`(?m)istio[\w./-]*/gateway\b["']?(\s|$|[,}])|\b(chart|name)\W+(gateway|istio-(in|e)gress)["']?\s*($|[,}])|` +
+		`\b(in|e)gressGateways\b|inject\.istio\.io/templates\W+gateway`)
+	// releaseStart matches the start of a release in a helmfile, a kustomization, a script or Terraform's files.
+	releaseStart    = regexp.MustCompile(`(?m)^(---|resource\s| {0,2}-\s)|\bhelm\s+(install|upgrade|template)\b`)
+	namespaceOption = regexp.MustCompile(`(?:\bnamespace["']?\s*[:= ]|\s-n)\s*["']?([a-z0-9-]+)`)
+)
+
+// maySelectGateway reports whether a NetworkPolicy can apply to gateway pods that the environment needs, but that its input lacks.
+func (c *Change) maySelectGateway(policy document) bool {
+	if c.LacksGateway == nil || !c.LacksGateway(nil) {
+		return false
+	}
+	spec, _ := decodeSpec[struct { // an invalid policy selects nothing
+		PodSelector struct{ MatchLabels map[string]string }
+	}](policy.manifest)
+	labels := spec.PodSelector.MatchLabels
+	return len(labels) > 0 && c.LacksGateway(labels) || c.gatewayNamespaces().Has(policy.id.Namespace)
+}
+
+// gatewayNamespaces returns those to which the repository deploys such pods. A chart is not rendered, so its labels are unknown.
+func (c *Change) gatewayNamespaces() sets.Set[string] {
+	if c.outside.gatewayHomes != nil || c.Trees[1] == nil {
+		return c.outside.gatewayHomes
+	}
+	names := sets.New[string]()
+	for _, file := range filesBelow(source.Open(c.Trees[1], ".")) {
+		name := file.Base()
+		mayDeploy := IsManifestName(name) || isTemplateName(name) || terraform.IsSource(name) || isScript(file)
+		if !mayDeploy || isSamplePath(file) {
+			continue
+		}
+		if kustomize.IsFileName(name) && kustomize.Namespace(file.Dir()) != "" && c.hasGateway(file.Dir(), sets.New[string]()) {
+			names.Insert(kustomize.Namespace(file.Dir()))
+		}
+		text, _ := file.Read() // an unreadable file deploys nothing
+		for _, doc := range source.Split(name, text) {
+			names.Insert(c.gatewayNamespacesIn(&doc, file.Root())...)
+		}
+	}
+	c.outside.gatewayHomes = names
+	return names
+}
+
+func (c *Change) gatewayNamespacesIn(doc *source.Document, root source.Path) (names []string) {
+	switch {
+	case isController(*doc):
+		spec, _ := decodeSpec[struct { // an invalid controller deploys nothing
+			TargetNamespace string
+			Destination     struct{ Namespace string }
+			Template        struct {
+				Spec struct{ Destination struct{ Namespace string } }
+			}
+		}](doc)
+		hasGateway := func(name string) bool { return c.hasGateway(root.Join(name), sets.New[string]()) }
+		target := cmp.Or(spec.TargetNamespace, spec.Destination.Namespace, spec.Template.Spec.Destination.Namespace)
+		if doc.Kind == "HelmRelease" {
+			target = cmp.Or(target, doc.Namespace)
+		}
+		if target != "" && (gatewayChart.Match(doc.Text) || slices.ContainsFunc(deployedPaths(*doc), hasGateway)) {
+			names = append(names, target)
+		}
+	case doc.Kind == "", doc.Kind == "IstioOperator", doc.Kind == "Kustomization":
+		for _, release := range releaseStart.Split(string(doc.Text), -1) {
+			if !gatewayChart.MatchString(release) && doc.Kind != "IstioOperator" {
+				continue
+			}
+			for _, option := range namespaceOption.FindAllStringSubmatch(release, -1) {
+				names = append(names, option[1])
+			}
+		}
+	case c.isMissingGateway(*doc):
+		names = append(names, doc.Namespace)
+	}
+	return names
+}
+
+func (c *Change) isMissingGateway(doc source.Document) bool {
+	if !bytes.Contains(doc.Text, []byte("istio-proxy")) {
+		return false
+	}
+	labels := podLabelsOf(&doc)
+	return len(labels) > 0 && c.LacksGateway(labels)
+}
+
+// hasGateway reports whether a file, directory, chart or kustomization can deploy the gateway pods that the environment lacks.
+func (c *Change) hasGateway(at source.Path, visited sets.Set[string]) bool {
+	if visited.Has(at.Key()) || !at.Root().Contains(at) {
+		return false
+	}
+	visited.Insert(at.Key())
+	if file := kustomize.File(at); !file.IsZero() {
+		included, _ := kustomize.Includes(at)
+		return slices.ContainsFunc(append(included, file), func(other source.Path) bool { return c.hasGateway(other, visited) })
+	}
+	isGateway := func(doc source.Document) bool {
+		isChart := doc.Kind == "" || doc.Invalid || doc.Kind == "Kustomization" || isController(doc)
+		return isChart && gatewayChart.Match(doc.Text) || c.isMissingGateway(doc)
+	}
+	return slices.ContainsFunc(filesBelow(at), func(file source.Path) bool {
+		if !IsManifestName(file.Base()) {
+			return false
+		}
+		text, _ := file.Read() // an unreadable file deploys nothing
+		return slices.ContainsFunc(source.Split(file.Base(), text), isGateway)
+	})
+}
