@@ -375,7 +375,7 @@ func (out *parsed) add(it *item, h head, k kind, ref result.Ref) {
 		}
 		settleMeta(obj, h) // the rest of it tells more of istiod than any assumption
 	}
-	o := Object{Obj: obj, Source: ref.Source, Partial: p != nil}
+	o := Object{Obj: obj, Source: ref.Source, Partial: p != nil, Layout: policyLayout(ref.Kind, obj, warnings)}
 	if cm, ok := obj.(*corev1.ConfigMap); ok {
 		o.TextLines = it.textLines(cm)
 	}

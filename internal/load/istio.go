@@ -71,6 +71,9 @@ func decodeMeta(e *encoder, f pair, obj runtime.Object) *problem {
 	for _, err := range strict {
 		if w, _ := it.strictError(err.Error()); w != nil && len(e.warnings) < maxWarnings {
 			w.text = strings.Replace(w.text, `field "`, `field "metadata.`, 1)
+			if w.unknownField != "" {
+				w.unknownField = "metadata." + w.unknownField
+			}
 			e.warnings = append(e.warnings, *w)
 		}
 	}

@@ -82,6 +82,8 @@ type Object struct {
 	WrittenContainer *corev1.Container
 	// Provenance is set for the objects that package complete generates.
 	Provenance *snapshot.Provenance
+	// Layout is set for the manifest of a policy.
+	Layout *snapshot.Layout
 }
 
 // Result is what was read, in the order of the input.
@@ -128,6 +130,7 @@ func (r *Result) Snapshot() *snapshot.Snapshot {
 			for _, o := range part {
 				builders[i].SetManagedBy(o.ManagedBy)
 				builders[i].SetProvenance(o.Provenance)
+				builders[i].SetLayout(o.Layout)
 				if cm, ok := o.Obj.(*corev1.ConfigMap); ok {
 					builders[i].AddConfigMap(cm, o.Source, o.TextLines)
 					continue

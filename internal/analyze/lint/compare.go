@@ -28,6 +28,7 @@ func Start(base, head *audit.Computation, o Options) (finish func(d *result.Diff
 	}
 	edited := edits.Between(base, head)
 	identical := len(edited.Changed) == 0 && edited.Complete && sameNamedHosts(base.Mesh(), head.Mesh())
+	identical = identical && len(withMisplacedFields(head.Mesh().Snapshot)) == 0 // such a field is no edit
 	passes := func() [2]*Pass { return runPasses(base, head, edited, &o) }
 	if !identical {
 		passes = background.Start(passes)

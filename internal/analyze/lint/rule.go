@@ -110,6 +110,7 @@ var Rules = []*Rule{
 	gatewayBypassesWaypoint,
 	exportToIgnoredByZtunnel,
 	policyCopyDiffers,
+	policyFieldMisplaced,
 	configInWrongCluster,
 	tcpEntryTakesPort,
 	listenerConflict,

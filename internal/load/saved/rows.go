@@ -201,6 +201,7 @@ func (c *coder) row(fields ...any) {
 			c.managedBy(&v.ManagedBy)
 			c.provenance(&v.Provenance)
 			c.prunable(&v.Prunable)
+			c.layout(&v.Layout)
 		case message:
 			c.kubernetes(v)
 		default:

@@ -33,6 +33,7 @@ type Builder struct {
 	hasCA      map[Key]bool // of every ConfigMap
 	managedBy  *result.Ref  // see SetManagedBy
 	provenance *Provenance  // see SetProvenance
+	layout     *Layout      // see SetLayout
 }
 
 // NewBuilder returns an empty Builder.
@@ -94,6 +95,7 @@ func (b *Builder) metaOf(kind string, m *metav1.ObjectMeta, src result.Source) M
 		Ownership:   b.ownershipOf(kind, m, src),
 		ManagedBy:   b.managedBy,
 		Provenance:  b.provenance,
+		Layout:      b.layout,
 	}
 	if meta.ManagedBy == nil {
 		meta.ManagedBy = reconciler.FromMetadata(kind, m)

@@ -38,6 +38,8 @@ type Meta struct {
 	Prunable bool `json:"-"`
 	// Provenance is nil unless mesh-audit generated the object from a manifest.
 	Provenance *Provenance `json:"-"`
+	// Layout is nil unless the object is a policy from a manifest, and in a snapshot of format 20 or less.
+	Layout *Layout `json:"-"`
 	// ProviderAnnotations are the load balancer and ingress controller annotations of a Service or Ingress that Annotations omits.
 	// A value is a digest, unless it is a Boolean or a small number. The map is nil in a snapshot of format 11 or less.
 	ProviderAnnotations map[string]string `json:"-"`
