@@ -28,6 +28,7 @@ func runLawCases(t *testing.T, mesh string, cases []lawCase) {
 			if status != c.want || isUnwanted || !regexp.MustCompile(c.pattern).MatchString(report) {
 				t.Errorf("exit code %d, want %d with %q and without %q: %s", status, c.want, c.pattern, c.absent, report)
 			}
+			checkSnapshot(t, status, cmp.Or(c.conditions, recommendedCheck))
 		})
 	}
 }

@@ -99,6 +99,17 @@ func (p meshPart) diff(t *testing.T, base, head, conditions string, flags ...str
 	return status, strings.Join(strings.Fields(stdout), " ")
 }
 
+// checkSnapshot checks law D for the files of the last diff, which had some status.
+func checkSnapshot(t *testing.T, want int, conditions string) {
+	t.Helper()
+	saved := snapshotFile(t, "base.yaml")
+	for _, sides := range [][]string{{saved, "head.yaml"}, {"base.yaml", "head.yaml", "--on", saved}} {
+		if status, stdout, stderr := run(t, append([]string{"diff", "--fail-on", conditions}, sides...)...); status != want {
+			t.Errorf("law D does not hold for %v: exit code %d, want %d: %s%s", sides, status, want, stdout, stderr)
+		}
+	}
+}
+
 func replacedOnce(t *testing.T, text, old, replacement string) string {
 	t.Helper()
 	if strings.Count(text, old) != 1 {
@@ -183,6 +194,7 @@ var alarmingHeadline = regexp.MustCompile(`^(WARNING|FAILED|BREAKING|INCOMPLETE)
 //   - A: If breaking a feature is blocked, adding it broken is blocked or has a headline warning. Adding it working passes.
 //   - B: The repair passes.
 //   - C: A working mesh has no lint error and no missing cluster, even without its workloads or Services.
+//   - D: A snapshot of the manifests gives their verdict, so it passes nothing that they block.
 func TestLaws(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, feature := range slices.Concat(lawFeatures, dependentFeatures) {
@@ -203,6 +215,7 @@ func (f *lawFeature) checkWorking(t *testing.T, part meshPart) {
 	if !f.deniesRequests {
 		status, report := part.diff(t, lawMeshWith(f.requires), working, recommendedCheck)
 		f.adding.check(t, part, "law A for the working feature", status == passes && !alarmingHeadline.MatchString(report), report)
+		checkSnapshot(t, status, recommendedCheck)
 	}
 	write(t, "working.yaml", part.of(working))
 	status, stdout, stderr := run(t, "lint", "-f", "working.yaml")
@@ -226,6 +239,7 @@ func (f *lawFeature) checkMistake(t *testing.T, part meshPart, m lawMistake) {
 	if status == passes {
 		t.Errorf("the break passes: %s", report)
 	}
+	checkSnapshot(t, status, recommendedCheck)
 	if !f.deniesRequests {
 		_, report = part.diff(t, lawMeshWith(f.requires), broken, recommendedCheck)
 		m.adding.check(t, part, "law A", alarmingHeadline.MatchString(report), report)

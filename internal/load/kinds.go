@@ -1,6 +1,9 @@
 package load
 
 import (
+	"maps"
+	"slices"
+
 	extensionsv1alpha1 "istio.io/client-go/pkg/apis/extensions/v1alpha1"
 	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
 	networkingv1alpha3 "istio.io/client-go/pkg/apis/networking/v1alpha3"
@@ -23,6 +26,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // kind says how objects of a kind are decoded.
@@ -100,6 +105,23 @@ var (
 	istioOperator = groupKind{Group: "install.istio.io", Kind: "IstioOperator"}
 	sailKind      = kind{cluster: true, optional: true, versions: versions(of[unstructured.Unstructured], "v1", "v1alpha1")}
 )
+
+// NewObject returns an empty object of a snapshot's kind, or nil if the kind has no Go type.
+func NewObject(name string) runtime.Object {
+	for gk, k := range kinds {
+		isAmbiguous := gk.String() == snapshot.GatewayKind
+		if isAmbiguous && name != snapshot.GatewayKind || !isAmbiguous && gk.Kind != name || len(k.versions) == 0 {
+			continue
+		}
+		version := slices.Max(slices.Collect(maps.Keys(k.versions)))
+		obj := k.versions[version]()
+		if _, isUntyped := obj.(*unstructured.Unstructured); !isUntyped {
+			obj.GetObjectKind().SetGroupVersionKind(gk.WithVersion(version))
+			return obj
+		}
+	}
+	return nil
+}
 
 // kinds are all the kinds that are read. Everything else is ignored.
 var kinds = map[groupKind]kind{

@@ -37,6 +37,11 @@ func (o *Options) injection(versions ...[]*reading) (complete.Injection, error) 
 		return o.namedInjection(versions), o.checkInjected(slices.Concat(versions...))
 	}
 	for _, parts := range versions {
+		for i := range parts {
+			parts[i] = parts[i].forInjection()
+		}
+	}
+	for _, parts := range versions {
 		var files []*load.Result
 		for _, r := range parts {
 			if !r.manifests() { // a cluster says which pods have a proxy

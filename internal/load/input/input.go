@@ -73,7 +73,7 @@ type Mesh struct {
 	tree    fs.FS              // the files' revision or work tree; nil: the disk, or no files
 	inject  complete.Injection // assumed for the manifests of a single mesh
 	images  map[string][]string
-	origin  *origin            // nil for a cluster, a snapshot or a report
+	origin  *origin            // nil for a cluster, its snapshot or a report
 	asRead  *snapshot.Snapshot // Snapshot before sidecars were assumed; nil if none were requested
 
 	replacements []effect.Replacement // of a head, in all its clusters
@@ -138,7 +138,15 @@ func (o *Options) readLocal(ctx context.Context) (*Mesh, error) {
 	}
 	if read.Saved != nil {
 		o.placeAsDeployed(read.Saved.Snapshot, read)
-		m := onSnapshot(read, overrides, complete.Injection{Namespaces: o.Inject})
+		r := &reading{files: read}
+		inject = complete.Injection{Namespaces: o.Inject}
+		if r.hasGuessedSidecars() && len(o.Inject) == 0 && len(read.Objects) > 0 {
+			inject, _ = o.injection([]*reading{r}) // only --inject can be invalid
+		}
+		m := onSnapshot(read, overrides, inject)
+		if r.storedManifests() != nil && !m.Snapshot.Running() {
+			o.assumeForOneStored(m, nil, nil, r)
+		}
 		return m, checkLocalID(m.Snapshot)
 	}
 	snap := read.Snapshot()

@@ -20,6 +20,9 @@ const assumedUnchanged = "This input is not analyzed, and its versions cannot be
 // ToSave returns the content of the mesh's snapshot file.
 func (m *Mesh) ToSave() *saved.Mesh {
 	out := &saved.Mesh{Snapshot: m.Snapshot, Diagnostics: m.Diagnostics, LacksUnanalyzed: true}
+	if m.origin != nil {
+		out.Manifests = &saved.Manifests{Releases: m.origin.releases, CustomResources: m.origin.custom, Inject: m.origin.inject}
+	}
 	if m.files == nil {
 		return out
 	}

@@ -15,6 +15,8 @@ import (
 // origin describes manifests as they were before completion added pods and injection labels.
 type origin struct {
 	releases  []release.Release
+	custom    []snapshot.Key // see load.Result.CustomResources
+	inject    []string       // the value of --inject
 	injection placeholder.Injection
 	labels    injectionLabels
 	backends  placeholder.Backends // not in the snapshot, because they would enlarge its proxies
@@ -25,7 +27,10 @@ func (o *Options) originOf(files *load.Result) *origin {
 	if placeholder.IsExport(files) {
 		return nil
 	}
-	out := &origin{releases: files.Releases, labels: injectionLabelsOf(files), injection: placeholder.InjectAll}
+	out := &origin{
+		releases: files.Releases, custom: files.CustomResources, inject: o.Inject,
+		labels: injectionLabelsOf(files), injection: placeholder.InjectAll,
+	}
 	switch {
 	case slices.Equal(o.Inject, []string{injectAll}):
 	case len(o.Inject) > 0:

@@ -10,6 +10,7 @@ import (
 func (c *coder) file(m *Mesh) {
 	c.mesh(m)
 	c.unanalyzed(m)
+	c.manifests(m)
 	if c.format < 9 {
 		return
 	}

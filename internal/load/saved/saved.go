@@ -45,6 +45,8 @@ type Mesh struct {
 	Unanalyzed []Unanalyzed
 	// LacksUnanalyzed is true if that list can be incomplete, as in format 19 or less.
 	LacksUnanalyzed bool
+	// Manifests is nil for a cluster or its export, and in format 20 or less.
+	Manifests *Manifests
 }
 
 // Is reports whether data, of which the first bytes suffice, is such a file.
