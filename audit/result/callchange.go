@@ -134,6 +134,8 @@ type Declaration struct {
 	Kind   DeclarationKind `json:"kind"`
 	Object Ref             `json:"object"`
 	Field  string          `json:"field,omitempty"` // such as "spec.http[1]"
+	// True if only one of several reported requests has to work, and a shared ConfigMap does not show which.
+	Ambiguous bool `json:"ambiguous,omitempty"`
 }
 
 // KnownClient is a workload that is known to need a host.

@@ -20,6 +20,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/lib/background"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/saved"
+	"github.com/mesh-audit/mesh-audit/internal/resource/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/resource/release"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
@@ -74,6 +75,8 @@ type Object struct {
 	Partial bool
 	// NoNamespace reports that the manifest omits metadata.namespace, so the namespace comes from its context.
 	NoNamespace bool
+	// GuessedNamespace is that of snapshot.AppConfig.
+	GuessedNamespace bool
 	// ManagedBy is the GitOps resource or Helm release from which the object was rendered, or nil.
 	ManagedBy *result.Ref
 	// DerivedFrom is the Istio installation from whose settings package install derived the object, or nil.
@@ -158,6 +161,13 @@ func (r *Result) Snapshot() *snapshot.Snapshot {
 	}
 	snap := b.Build()
 	snap.SecretSources = r.SecretSources
+	for _, o := range r.Objects {
+		if m, isConfigMap := o.Obj.(*corev1.ConfigMap); isConfigMap {
+			if config := livecluster.FindConfigMap(snap, m.Namespace, m.Name); config != nil {
+				config.GuessedNamespace = o.GuessedNamespace
+			}
+		}
+	}
 	return snap
 }
 

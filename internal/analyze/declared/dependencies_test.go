@@ -72,15 +72,17 @@ func TestDependencies(t *testing.T) {
 		{"own public URL", old, names("https://shop.example.com") + closed + gateway + site(web), ""},
 		{"one operation", old, added + policy("cart", "ALLOW", "{to: [{operation: {methods: [POST], paths: [/items]}}]}"), ""},
 	}
-	check := func(mode, common string, edits []edit) {
-		for _, e := range edits {
-			t.Run(mode+"/"+e.name, func(t *testing.T) {
-				base, head := networks(t, common+e.before, common+e.after)
-				failures, err := declared.Dependencies(t.Context(), head, dependency.New(base.Mesh, nil), dependency.New(head.Mesh, nil))
-				expectReason(t, failures, err, e.want)
-			})
-		}
+	t.Run("sidecars", func(t *testing.T) { checkDependencies(t, apps, slices.Concat(inAnyMode, withSidecars)) })
+	t.Run("ambient", func(t *testing.T) { checkDependencies(t, inAmbientMode(apps), inAnyMode) })
+}
+
+func checkDependencies(t *testing.T, common string, edits []edit) {
+	t.Helper()
+	for _, e := range edits {
+		t.Run(e.name, func(t *testing.T) {
+			base, head := networks(t, common+e.before, common+e.after)
+			failures, err := declared.Dependencies(t.Context(), base, head, dependency.New(base.Mesh, nil), dependency.New(head.Mesh, nil))
+			expectReason(t, failures, err, e.want)
+		})
 	}
-	check("sidecars", apps, slices.Concat(inAnyMode, withSidecars))
-	check("ambient", inAmbientMode(apps), inAnyMode)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/demo"
 	"github.com/mesh-audit/mesh-audit/internal/load/install"
 	"github.com/mesh-audit/mesh-audit/internal/load/overlay"
+	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/generator"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
@@ -221,6 +222,7 @@ func (o *Options) load(ctx context.Context) (*load.Result, error) {
 	if err := o.discover(ctx, read); err != nil {
 		return nil, err
 	}
+	placeholder.MarkGuessedNamespaces(read)
 	o.Loaded(read)
 	return read, nil
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
@@ -51,6 +52,23 @@ func unitOf(files *load.Result, o load.Object) (unit, bool) {
 		declared = true
 	}
 	return unit{path: o.Source.File, namespace: namespace}, o.NoNamespace && namespace == metav1.NamespaceDefault && !declared
+}
+
+// MarkGuessedNamespaces sets GuessedNamespace. A Namespace manifest confirms a guess.
+func MarkGuessedNamespaces(files *load.Result) {
+	defined := map[string]bool{}
+	for _, o := range files.Objects {
+		if namespace, isNamespace := o.Obj.(*corev1.Namespace); isNamespace {
+			defined[namespace.Name] = true
+		}
+	}
+	for i := range files.Objects {
+		o := &files.Objects[i]
+		if m, isConfigMap := o.Obj.(*corev1.ConfigMap); isConfigMap && !defined[m.Namespace] {
+			u, guessed := unitOf(files, *o)
+			o.GuessedNamespace = u.namespace == metav1.NamespaceDefault && (guessed || u.chart) // a chart can be rendered in another one
+		}
+	}
 }
 
 // chartUnit returns the unit of a chart that no release refers to.
@@ -168,6 +186,7 @@ func (r relocation) apply(files *load.Result) {
 		if m, ok := o.Obj.(metav1.Object); ok {
 			m.SetNamespace(r.to)
 		}
+		o.GuessedNamespace = o.GuessedNamespace && !r.evidence.IsZero() // only a deployed copy confirms the namespace
 	}
 	for i := range files.AppConfigs {
 		if ref := &files.AppConfigs[i].Object; ref.Namespace == r.namespace && r.contains(ref.Source.File) {

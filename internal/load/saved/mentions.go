@@ -56,6 +56,9 @@ func appConfigs(c *coder, s *snapshot.Snapshot) {
 			c.row(&config.ProxyPort)
 		}
 		omitsAddresses(c, &config.OmitsAddresses)
+		if c.format >= 21 {
+			c.row(&config.GuessedNamespace)
+		}
 		if c.format >= 15 {
 			list(c, &config.TemplateDetails, func(c *coder, details *snapshot.TemplateDetails) {
 				c.row(&details.Written, &details.Untraced)

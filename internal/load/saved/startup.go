@@ -45,6 +45,9 @@ func caller(c *coder, v *snapshot.Caller) {
 				c.row(&r.Action, &r.TargetLabel, &r.Separator, &r.Regex, &r.SourceLabels)
 			})
 		}
+		if c.format >= 21 {
+			c.row((*string)(&t.FailurePolicy))
+		}
 	})
 	if c.format >= 20 {
 		c.row(&v.ScrapeClass)

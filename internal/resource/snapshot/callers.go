@@ -65,6 +65,8 @@ type CallerTarget struct {
 	Filtered bool `json:",omitempty"`
 	// Relabelings are set for a Filtered target, except in a snapshot of format 19.
 	Relabelings []Relabeling `json:"-"`
+	// FailurePolicy is Fail if the API server needs the Service. It is empty for other clients, and in a snapshot of format 20 or less.
+	FailurePolicy admissionv1.FailurePolicyType `json:"-"`
 }
 
 const (
@@ -75,8 +77,11 @@ const (
 // callerObject has the fields that are read of all kinds of callers.
 type callerObject struct {
 	Metadata metav1.ObjectMeta
-	Webhooks []struct{ ClientConfig clientConfig }
-	Spec     struct {
+	Webhooks []struct {
+		ClientConfig  clientConfig
+		FailurePolicy *admissionv1.FailurePolicyType
+	}
+	Spec struct {
 		Service    *admissionv1.ServiceReference
 		Conversion struct {
 			Strategy string
@@ -172,14 +177,14 @@ func (b *Builder) addCaller(u *unstructured.Unstructured, src result.Source) boo
 	switch spec := &o.Spec; u.GetKind() {
 	case "ValidatingWebhookConfiguration":
 		for i, hook := range o.Webhooks {
-			c.addService(webhookField(i), hook.ClientConfig.Service)
+			c.addService(webhookField(i), hook.ClientConfig.Service, hook.FailurePolicy)
 		}
 	case "APIService":
-		c.addService("spec.service", spec.Service)
+		c.addService("spec.service", spec.Service, nil)
 	case "CustomResourceDefinition":
 		b.addGatewayCRD(&o)
 		if spec.Conversion.Strategy == "Webhook" {
-			c.addService("spec.conversion.webhook.clientConfig.service", spec.Conversion.Webhook.ClientConfig.Service)
+			c.addService("spec.conversion.webhook.clientConfig.service", spec.Conversion.Webhook.ClientConfig.Service, nil)
 		}
 	case "Canary":
 		c.addCanaryWebhooks(u)
@@ -198,7 +203,7 @@ func (b *Builder) addCaller(u *unstructured.Unstructured, src result.Source) boo
 func (b *Builder) addMutatingWebhook(o *admissionv1.MutatingWebhookConfiguration, src result.Source) bool {
 	var c Caller
 	for i := range o.Webhooks {
-		c.addService(webhookField(i), o.Webhooks[i].ClientConfig.Service)
+		c.addService(webhookField(i), o.Webhooks[i].ClientConfig.Service, o.Webhooks[i].FailurePolicy)
 	}
 	return b.keepCaller("MutatingWebhookConfiguration", &o.ObjectMeta, src, &c)
 }
@@ -223,11 +228,11 @@ func (c *Caller) FromAPIServer() bool {
 	return c.Kind != "PodMonitor" && c.Kind != "ServiceMonitor" && c.Kind != "Prometheus" && c.Kind != "Canary"
 }
 
-func (c *Caller) addService(field string, ref *admissionv1.ServiceReference) {
+func (c *Caller) addService(field string, ref *admissionv1.ServiceReference, policy *admissionv1.FailurePolicyType) {
 	if ref == nil || ref.Name == "" {
 		return
 	}
-	target := CallerTarget{Namespace: ref.Namespace, Service: ref.Name}
+	target := CallerTarget{Namespace: ref.Namespace, Service: ref.Name, FailurePolicy: ptr.Deref(policy, admissionv1.Fail)}
 	target.Probe = httpProbe("https", int(ptr.Deref(ref.Port, webhookPort)), ptr.Deref(ref.Path, "/"))
 	target.Field = field
 	c.Targets = append(c.Targets, target)

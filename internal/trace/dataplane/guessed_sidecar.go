@@ -19,7 +19,7 @@ func (p *Path) FailsAtGuessedSidecar() bool {
 		return false
 	}
 	failsWithoutSidecar := originationProblem(f) != ""
-	return !failsWithoutSidecar && hasGuessedSidecar(f.At)
+	return !failsWithoutSidecar && f.At.HasGuessedSidecar()
 }
 
 // GuessedSidecarDoubt is zero unless FailsAtGuessedSidecar is true.
@@ -38,8 +38,8 @@ func (f *Flow) originatesApplicationTLS() bool {
 	return f.Origin != nil && f.Endpoint.TLS != nil && !calls.OfMesh(f.Endpoint.TLS)
 }
 
-// hasGuessedSidecar reports whether no label, flag or PeerAuthentication in a pod's namespace confirms its sidecar.
-func hasGuessedSidecar(pod *Pod) bool {
+// HasGuessedSidecar reports whether no label, flag or PeerAuthentication in a pod's namespace confirms its sidecar.
+func (pod *Pod) HasGuessedSidecar() bool {
 	if !pod.hasSidecar() || pod.Labels["sidecar.istio.io/inject"] == "true" {
 		return false
 	}

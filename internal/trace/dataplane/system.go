@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 
+	admissionv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -49,6 +50,8 @@ type SystemRequest struct {
 	UnknownClass bool
 	// ClassHasCertificate is true if the monitor's scrape class adds a client certificate, which the Request omits.
 	ClassHasCertificate bool
+	// FailurePolicy is like that of snapshot.CallerTarget.
+	FailurePolicy admissionv1.FailurePolicyType
 }
 
 // PassesWithCertificate reports whether a traced path fails only for lack of the certificate that the real scrape presents.
@@ -72,17 +75,12 @@ func (n *Network) SystemRequests() (list []SystemRequest) {
 			list = append(list, n.canaryRequests(flagger(), c)...)
 			continue
 		}
-		if n.validatesMissingRevision(c) {
+		if c.FromAPIServer() {
+			list = append(list, n.webhookRequests(c)...)
 			continue
 		}
 		for _, t := range c.Targets {
-			if !c.FromAPIServer() {
-				list = append(list, n.monitorRequests(scraper, c, &t)...)
-				continue
-			}
-			list = append(list, SystemRequest{Object: c.Ref(), Field: t.Field, Request: Request{
-				Source: n.SystemSource(APIServer), Scheme: HTTPS, Host: n.Mesh.Views[0].KubernetesHost(t.Service, t.Namespace), Port: t.Port,
-			}})
+			list = append(list, n.monitorRequests(scraper, c, &t)...)
 		}
 	}
 	for _, view := range n.Mesh.Views { // its injection and validation webhooks
@@ -104,6 +102,28 @@ func (n *Network) SystemRequests() (list []SystemRequest) {
 		list = slices.DeleteFunc(list, func(r SystemRequest) bool { return r.Target != "" })
 	}
 	return append(list, n.KeyFetches()...)
+}
+
+// APIServerRequests returns those SystemRequests that webhook configurations, CRDs and APIServices cause.
+func (n *Network) APIServerRequests() (list []SystemRequest) {
+	for i := range n.Mesh.Snapshot.Callers {
+		if c := &n.Mesh.Snapshot.Callers[i]; c.FromAPIServer() && len(n.Mesh.Views) > 0 {
+			list = append(list, n.webhookRequests(c)...)
+		}
+	}
+	return list
+}
+
+func (n *Network) webhookRequests(c *snapshot.Caller) (list []SystemRequest) {
+	if n.validatesMissingRevision(c) {
+		return nil
+	}
+	for _, t := range c.Targets {
+		list = append(list, SystemRequest{Object: c.Ref(), Field: t.Field, FailurePolicy: t.FailurePolicy, Request: Request{
+			Source: n.SystemSource(APIServer), Scheme: HTTPS, Host: n.Mesh.Views[0].KubernetesHost(t.Service, t.Namespace), Port: t.Port,
+		}})
+	}
+	return list
 }
 
 // validatesMissingRevision recognizes the webhook that is installed and uninstalled with an istiod. Unlike the default validator,
