@@ -103,3 +103,56 @@ func TestJobSeesItsSiblingHooks(t *testing.T) {
 		outageMesh{T: t}.expect(status, "", "explain", client, "tcp://db.vendor.example:5432", "-R", "-f", dir)
 	}
 }
+
+// Helm waits for the Jobs of pre-upgrade hooks before it updates any ordinary resource (pkg/action/upgrade.go).
+func TestEarlyJobSeesTheBase(t *testing.T) {
+	entry := strings.Replace(hookEntry, "HOOK", "", 1)
+	early, preSync := asHelmHook(migrationJob, "pre-upgrade", "0"), asArgoHook(migrationJob, "PreSync", "0")
+	for name, c := range map[string]struct {
+		base, head string
+		usesArgo   bool
+		status     int
+	}{
+		"entry comes later":     {head: early + entry, status: breaks},
+		"entry exists":          {base: entry, head: early + entry},
+		"entry is being edited": {base: entry, head: early + strings.Replace(entry, "name: tcp", "name: tcp-db", 1)},
+		"later Job":             {head: asHelmHook(migrationJob, "post-upgrade", "0") + entry},
+		"PreSync":               {head: preSync + entry, usesArgo: true, status: breaks},
+		"PostSync":              {head: asArgoHook(migrationJob, "PostSync", "0") + entry, usesArgo: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			base, head := hookRepository(t, c.base, c.usesArgo), hookRepository(t, c.head, c.usesArgo)
+			outageMesh{T: t}.expect(c.status, "", "diff", base, head, "-R", "--fail-on", "lost,unreachable")
+		})
+	}
+}
+
+// Each change gets the same result with and without a hook that it does not edit.
+func TestUnchangedHookChangesNoVerdict(t *testing.T) {
+	route := strings.Replace(storefront["route.yaml"], "number: 80", "number: {{ .Values.port }}", 1)
+	plain := storefront.with(chartWith("port: 80", route)).with(repository{"route.yaml": ""})
+	hooks := map[string]string{
+		"none":          "",
+		"early Job":     asHelmHook(migrationJob, "pre-upgrade", "0"),
+		"Job and entry": asHelmHook(migrationJob, "pre-upgrade", "0") + asHelmHook(hookEntry, "pre-upgrade", "-5"),
+	}
+	for name, c := range map[string]struct {
+		edit   repository
+		status int
+	}{
+		"harmless values file": {repository{"chart/values-staging.yaml": "timeout: 9s"}, passes},
+		"breaking values file": {repository{"chart/values-staging.yaml": "port: 81"}, noVerdict},
+		"breaking value":       {repository{"chart/values.yaml": "port: 81"}, breaks},
+		"new Service":          {repository{"chart/templates/blog.yaml": appWithService("shop/blog")}, passes},
+		"unrendered release":   {repository{"wiki.yaml": remoteRelease("docs/wiki", "{route: {gateways: [edge/public]}}")}, noVerdict},
+	} {
+		for hookName, hook := range hooks {
+			t.Run(name+"/"+hookName, func(t *testing.T) {
+				base := plain.with(repository{"chart/templates/hook.yaml": hook})
+				if status, output := checkLastCommit(t, base, base.with(c.edit)); status != c.status {
+					t.Errorf("exit code %d, want %d:\n%s", status, c.status, output)
+				}
+			})
+		}
+	}
+}

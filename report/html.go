@@ -71,7 +71,7 @@ func DiffHTML(out io.Writer, d *result.Diff, input string) error {
 	pageOf := map[*result.Diff]*htmlreport.Page{}
 	var sections []htmlreport.Section
 	var owners [][]environment // of each section, because environments share equal sections
-	for _, same := range withSameResults(environments) {
+	for _, same := range withSameBlock(environments) {
 		for i, e := range same {
 			e.prefix = prefixOf(same)
 			own := e.page(input)
@@ -103,7 +103,24 @@ func DiffHTML(out io.Writer, d *result.Diff, input string) error {
 	}
 	page := pages[0]
 	page.Sections, page.Others = sections, pages[1:]
+	if red := slices.DeleteFunc(environments, func(e environment) bool { return e.Result == result.GatePassed }); len(red) > 1 {
+		page.Title = strings.Join(mapped(red, func(e environment) string {
+			return strings.TrimSuffix(e.prefix+verdictOf(viewOf(e.Diff)).label, ":")
+		}), ", ")
+	}
 	return page.Write(out)
+}
+
+// withSameBlock groups the environments that one block of the header describes, including its headline and cause.
+func withSameBlock(list []environment) (groups [][]environment) {
+	for _, same := range withSameResults(list) {
+		groups = append(groups, groupBy(same, func(e environment) [2]string {
+			view := viewOf(e.Diff)
+			cause, _ := view.cause()
+			return [2]string{verdictOf(view).text(), cause}
+		})...)
+	}
+	return groups
 }
 
 func relinkDigests(page *htmlreport.Page, oldTitle, newTitle string) {

@@ -92,13 +92,14 @@ func causeWith(c *result.CallChange, word string) result.Cause {
 	return result.Cause{}
 }
 
-// denialText names the destinations' own policies that deny some requests, unless the change edits them. It can return "".
+// denialText names the destinations' own policies that deny some requests, unless the change edits them or sends the requests
+// there. It can return "".
 func (v *diffView) denialText(matches func(*result.CallChange) bool) string {
 	var policies []string
 	for _, c := range v.worstFirst(matches) {
 		policy := causeWith(c, result.CauseOwnPolicy).Object
 		isEdited := func(id string) bool { return v.inputs[id] != nil && refName(v.inputs[id].Ref()) == refName(policy) }
-		if !policy.IsZero() && !slices.ContainsFunc(c.Causes, isEdited) {
+		if !policy.IsZero() && c.NewDestination == "" && !slices.ContainsFunc(c.Causes, isEdited) {
 			policies = append(policies, refText(policy))
 		}
 	}

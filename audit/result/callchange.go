@@ -77,6 +77,8 @@ type CallChange struct {
 	LostProtection string `json:"lostProtection,omitempty"`
 	// The egress gateway or waypoint, as "namespace/name", that forwarded the request before the change and no longer does.
 	BypassedGateway string `json:"bypassedGateway,omitempty"`
+	// The host of the Service that denies the request, if the change sends the request there and edits no security policy that causes this.
+	NewDestination string `json:"newDestination,omitempty"`
 	// True if ztunnel rejected the client's plaintext, and the client now uses mutual TLS. That does not count as admitted.
 	GainedMutualTLS bool `json:"gainedMutualTLS,omitempty"`
 	// True if the request only gains a route to a Service that the input lacks, so it is unknown whether it succeeds.

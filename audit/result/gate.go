@@ -55,6 +55,21 @@ type Warning struct {
 // Proven returns the part of a comparison that does not result from unread input. A resource that could not be read looks
 // deleted, but the requests that depend on it are not proven to fail. The exit code and the headline both use this part.
 func (d *Diff) Proven() *Diff {
+	isProven := d.ProvenCalls()
+	if isProven == nil {
+		return d
+	}
+	proven := &Diff{}
+	for i := range d.Calls {
+		if isProven(&d.Calls[i]) {
+			proven.Calls = append(proven.Calls, d.Calls[i])
+		}
+	}
+	return proven
+}
+
+// ProvenCalls returns the test with which Proven selects requests. It is nil if no changed resource might only be unread.
+func (d *Diff) ProvenCalls() func(*CallChange) bool {
 	// The comparison attributes unread files and documents to resources. Any other source, such as a
 	// kustomization that fails to build, might contain every resource that its side lacks.
 	failedSource, unread := map[string]bool{}, LeftOut(d.Diagnostics)
@@ -71,13 +86,9 @@ func (d *Diff) Proven() *Diff {
 		}
 	}
 	if !unread || len(doubtful) == 0 {
-		return d
+		return nil
 	}
-	proven := &Diff{}
-	for i := range d.Calls {
-		if causes := d.Calls[i].Causes; len(causes) > 0 && !slices.ContainsFunc(causes, func(id string) bool { return doubtful[id] }) {
-			proven.Calls = append(proven.Calls, d.Calls[i])
-		}
+	return func(c *CallChange) bool {
+		return len(c.Causes) > 0 && !slices.ContainsFunc(c.Causes, func(id string) bool { return doubtful[id] })
 	}
-	return proven
 }

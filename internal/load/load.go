@@ -77,6 +77,8 @@ type Object struct {
 	NoNamespace bool
 	// GuessedNamespace is that of snapshot.AppConfig.
 	GuessedNamespace bool
+	// IsRendered reports that a tool produced the object, so Source can be a values or settings file.
+	IsRendered bool
 	// ManagedBy is the GitOps resource or Helm release from which the object was rendered, or nil.
 	ManagedBy *result.Ref
 	// DerivedFrom is the Istio installation from whose settings package install derived the object, or nil.

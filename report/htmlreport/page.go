@@ -21,6 +21,7 @@ type Page struct {
 	Command     string // such as "diff"
 	Subject     string // a summary of what was analyzed
 	Input       string // its source and the filters that apply
+	Title       string // replaces the verdict in the title of the browser's tab; may be empty
 	Verdict     Message
 	Summary     string // continues the verdict below the heading; may be empty
 	Alerts      []Message

@@ -49,8 +49,9 @@ func AddChanges(ctx context.Context, d *result.Diff, compared *reach.Comparison)
 
 func isApplication(c *reach.Client) bool { return !c.IsSystemPod() }
 
+// isDenied is false for a request that only goes to another Service, because the access to neither Service changes.
 func isDenied(c *result.CallChange) bool {
-	return (c.Fate == result.CallFails || c.Fate == result.CallUncalled) && IsDenial(c.After.Reason)
+	return (c.Fate == result.CallFails || c.Fate == result.CallUncalled) && IsDenial(c.After.Reason) && c.NewDestination == ""
 }
 
 func isOpened(c *result.CallChange) bool {

@@ -135,5 +135,5 @@ func (f *Finder) Unread(view *mesh.View, host string) result.Cause {
 			}
 		}
 	}
-	return result.Cause{Word: UnknownHost, Text: "no Service or ServiceEntry defines " + host}
+	return result.Cause{Word: UnknownHost, Text: "no Service or ServiceEntry defines " + host, MissingHost: host}
 }

@@ -56,6 +56,7 @@ type findingKey struct {
 	before, after        string // findings that would read the same are merged
 	lostProtection       string
 	bypassedGateway      string
+	newDestination       string
 	secondFault          result.OutcomeReason
 	ambient              bool // of the clients
 	observedRequest      bool
@@ -105,6 +106,7 @@ func (c *collector) describe(v *verdict) (example result.CallChange, client *rea
 		LostProtection: v.lostProtection, SecondFault: v.secondFault, GainedMutualTLS: v.gainsMutualTLS(),
 		Before: reportedOutcome(v.before, &v.Before), After: reportedOutcome(v.after, &v.After),
 		Causes: v.blamed.Causes, Together: v.blamed.Together, Suspects: v.blamed.suspects, BypassedGateway: v.bypassedGateway,
+		NewDestination: newDestinationOf(v),
 	}
 	if len(v.outsiders) > 0 {
 		example.From.Namespace, example.From.Name, _ = strings.Cut(v.outsiders[0], "/")
@@ -122,7 +124,7 @@ func findingKeyOf(v *verdict, example *result.CallChange) findingKey {
 		category: v.category, clientKind: example.From.Kind, protocol: call.Protocol,
 		before: example.Before.Text, after: example.After.Text, lostProtection: v.lostProtection, ambient: example.From.Ambient,
 		secondFault: v.secondFault, gainedMutualTLS: example.GainedMutualTLS, bypassedGateway: v.bypassedGateway,
-		observedRequest: v.observedRequest, isUnknown: v.missing.Reason != "", isAssumed: v.isAssumed,
+		observedRequest: v.observedRequest, isUnknown: v.missing.Reason != "", isAssumed: v.isAssumed, newDestination: example.NewDestination,
 	}
 	if call.Host == traffic.Unregistered && !v.Request.Source.External { // one finding for all unknown hosts
 		key.port, key.protocol = 0, ""
@@ -358,6 +360,9 @@ func setCalls(d *result.Diff, findings []*finding) {
 	d.Calls, d.ClientGroups = list, nil
 	groups := reach.NewClientGroups(d)
 	for i := range list {
+		if isCausedByPolicy(d, &list[i]) {
+			list[i].NewDestination = ""
+		}
 		list[i].After = withNextStep(list[i].After)
 		list[i].ClientGroup = groups.ID(clients[i].names)
 	}

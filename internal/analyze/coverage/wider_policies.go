@@ -32,7 +32,7 @@ func (c *Comparison) relaxWiderPolicies() {
 	settingsAlter := placeholder.SettingsAlter(c.Base.Mesh, c.Head.Mesh)
 	for i := range c.Diff.Gaps {
 		gap := &c.Diff.Gaps[i]
-		isCandidate := gap.Object.Kind == "AuthorizationPolicy" && slices.Contains(unknownPodCodes, gap.Code)
+		isCandidate := slices.Contains(unknownPodCodes, gap.Code)
 		isEdited := slices.ContainsFunc(c.edits, func(edit result.Input) bool { return keyOf(edit.Ref()) == keyOf(gap.Object) })
 		if isCandidate && isEdited && c.onlyAllowsMore(keyOf(gap.Object), settingsAlter) {
 			gap.Blocks = result.BlocksAccess
@@ -46,12 +46,18 @@ func (c *Comparison) relaxWiderPolicies() {
 
 // onlyAllowsMore reports whether the edit of a policy denies no new request under any control plane, whatever its pods are.
 func (c *Comparison) onlyAllowsMore(policy snapshot.Key, settingsAlter func(snapshot.Key) bool) bool {
-	isEnforced := func(view *mesh.View) bool { return enforcedPolicy(view, policy) != nil }
+	isEnforced := func(view *mesh.View) bool {
+		return enforcedPolicy(view, policy) != nil || peerAuthenticationOf(view, policy) != nil
+	}
+	isSafe := deniesNothingNew
+	if policy.Kind == "PeerAuthentication" {
+		isSafe = refusesNothingNew
+	}
 	if !slices.ContainsFunc(slices.Concat(c.Base.Mesh.Views, c.Head.Mesh.Views), isEnforced) {
 		return false
 	}
 	isWider := slices.EqualFunc(c.Base.Mesh.Views, c.Head.Mesh.Views, func(base, head *mesh.View) bool {
-		return base.Revision == head.Revision && base.RootNamespace == head.RootNamespace && deniesNothingNew(base, head, policy)
+		return base.Revision == head.Revision && base.RootNamespace == head.RootNamespace && isSafe(base, head, policy)
 	})
 	return isWider && !settingsAlter(policy)
 }

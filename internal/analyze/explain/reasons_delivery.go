@@ -97,7 +97,7 @@ func noSuchHostCauses(t *traced) []result.Cause {
 		return []result.Cause{t.didYouMean(meant)}
 	}
 	missing := t.ways.Network().ServiceNamed(t.pod(), t.target.Host)
-	causes := []result.Cause{{Object: missing, Word: cause.UnknownHost, Text: "this Service does not exist"}}
+	causes := []result.Cause{{Object: missing, Word: cause.UnknownHost, Text: "this Service does not exist", MissingHost: t.target.Host}}
 	if meant := t.similarService(missing); meant != nil {
 		causes = append(causes, t.didYouMean(meant))
 	}

@@ -20,6 +20,8 @@ type comparison struct {
 	sides   [2]*side
 	out     *result.ProxyComparison
 	byCause map[result.Cause]*result.Difference
+	fields  xdsfields.Cache
+	err     error // of the first comparison of fields that failed
 }
 
 // Compare returns the differences between two Envoy proxies of the prediction. A host that Find returned limits the comparison
@@ -40,6 +42,7 @@ func (r *Reporter) Compare(first, second *result.Proxy, onlyHost string) (*resul
 		b.Label = b.Namespace + "/" + b.QualifiedName()
 	}
 	c := &comparison{Reporter: r, sides: [2]*side{a, b}, out: out, byCause: map[result.Cause]*result.Difference{}}
+	c.fields = xdsfields.Cache{}
 	hosts := []string{onlyHost}
 	if onlyHost == "" {
 		hosts = slices.Collect(maps.Keys(a.byHost))
@@ -49,7 +52,7 @@ func (r *Reporter) Compare(first, second *result.Proxy, onlyHost string) (*resul
 	}
 	c.compareHosts(hosts)
 	if onlyHost == "" {
-		return out, nil
+		return out, c.err
 	}
 	return out, c.listResources(onlyHost)
 }
@@ -101,7 +104,7 @@ func (c *comparison) compareShared(a, b pieces) {
 		if a[key] != nil && b[key] != nil {
 			causes = c.whyPiecesDiffer(sharedHost, []pieceKey{key})
 			if len(causes) == 0 {
-				causes = c.otherCauses([]pieceKey{key})
+				causes = c.otherCauses(sharedHost, []pieceKey{key})
 			}
 		} else {
 			causes = c.onlyInOne(origins(a[key]), origins(b[key]))
@@ -130,7 +133,6 @@ func compareCauses(x, y result.Cause) int {
 // listResources adds the differing resources of a host, with their fields.
 func (c *comparison) listResources(host string) error {
 	a, b := c.sides[0].byHost[host], c.sides[1].byHost[host]
-	cache := xdsfields.Cache{}
 	for _, key := range keysOf(a, b) {
 		d := result.ResourceDifference{EnvoyName: key.EnvoyName, Part: key.part}
 		switch {
@@ -141,7 +143,7 @@ func (c *comparison) listResources(host string) error {
 		case a[key] == nil:
 			d.Only = c.sides[1].Label
 		default:
-			fields, err := cache.Compare(a[key].message(key), b[key].message(key))
+			fields, err := c.fields.Compare(a[key].message(key), b[key].message(key))
 			if err != nil {
 				return err
 			}

@@ -2,14 +2,17 @@ package hostreport
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/cause"
 	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/predict/envoy"
 	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
@@ -118,7 +121,7 @@ func (c *comparison) whyHostDiffers(host string) (causes []result.Cause) {
 			c.omittedPorts(host, differing), c.whyPiecesDiffer(host, differing))
 	}
 	if len(differing) > 0 && len(causes) == 0 {
-		causes = c.otherCauses(differing)
+		causes = c.otherCauses(host, differing)
 	}
 	if hasOtherDomains {
 		causes = append(causes, c.whyDomainsDiffer(host))
@@ -256,7 +259,7 @@ func (c *comparison) whyDomainsDiffer(host string) result.Cause {
 }
 
 // otherCauses explains differing pieces whose own sources are the same.
-func (c *comparison) otherCauses(keys []pieceKey) []result.Cause {
+func (c *comparison) otherCauses(host string, keys []pieceKey) []result.Cause {
 	a, b := c.sides[0], c.sides[1]
 	hasListener := slices.ContainsFunc(keys, func(key pieceKey) bool { return key.Type == "lds" })
 	if hasListener && a.Inbound != nil && b.Inbound != nil {
@@ -264,7 +267,34 @@ func (c *comparison) otherCauses(keys []pieceKey) []result.Cause {
 			return causes
 		}
 	}
-	return []result.Cause{c.differingAttributes()}
+	because := c.differingAttributes()
+	if fields := c.differingFields(host, keys); len(fields) > 0 && a.Kind == b.Kind {
+		because.Text = "the configuration differs in " + textui.Examples(fields, namedFields) + ". " + textui.Sentence(because.Text)
+		because.Text = strings.TrimSuffix(because.Text, ".")
+	}
+	return []result.Cause{because}
+}
+
+const namedFields = 4
+
+// listPosition matches the indexes and keys in a field's path, which differ between hosts.
+var listPosition = regexp.MustCompile(`\[("(\\.|[^"])*"|[^\]]*)\]`)
+
+// differingFields returns the sorted Envoy fields in which the pieces that both proxies have differ.
+func (c *comparison) differingFields(host string, keys []pieceKey) []string {
+	a, b := c.sides[0].byHost[host], c.sides[1].byHost[host]
+	paths := sets.New[string]()
+	for _, key := range keys {
+		if a[key] == nil || b[key] == nil {
+			continue
+		}
+		fields, err := c.fields.Compare(a[key].message(key), b[key].message(key))
+		c.err = cmp.Or(c.err, err)
+		for _, field := range fields {
+			paths.Insert(listPosition.ReplaceAllString(field.Path, ""))
+		}
+	}
+	return sets.List(paths)
 }
 
 // outboundPolicies returns the policies that also configure a sidecar's outbound listeners. Only its inbound listeners name them.

@@ -96,7 +96,7 @@ func unanalyzedOf(d *result.Diff, paths Paths) (list []unanalyzed) {
 		}
 	}
 	for i := range d.Gaps {
-		if g := &d.Gaps[i]; g.Blocking() && !effect.IsFailedDownload(*g) { // an outage needs a retry
+		if g := &d.Gaps[i]; g.Blocking() && !g.Unacceptable && !effect.IsFailedDownload(*g) { // an outage needs a retry
 			add(withStoredCode(*g), &g.Accepted)
 		}
 	}

@@ -30,6 +30,7 @@ func (c *comparison) readCheckout(ctx context.Context, dir string, isBase bool) 
 	rendering.Generator = own.Rendering.Generator
 	rendering.Generator.Dir = dir
 	rendering.MayBeBroken = isBase
+	rendering.HasHead = isBase && c.Rendering.BaseIsCheckout && c.Rendering.HeadIsCheckout
 	rendering.Values = fromCheckout(dir, own.Rendering.Values...)
 	rendering.AddedKustomizations = fromCheckout(dir, c.Rendering.AddedKustomizations...)
 	rendering.Variables = own.Rendering.Variables

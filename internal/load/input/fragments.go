@@ -27,7 +27,7 @@ func (r *reading) fragments() (sources []result.Source) {
 	}
 	hasResources := map[string]bool{}
 	for _, o := range r.files.Objects {
-		hasResources[o.Source.File] = true
+		hasResources[o.Source.File] = hasResources[o.Source.File] || !o.IsRendered
 	}
 	for _, skipped := range r.files.Passed {
 		isDocument := skipped.Why == load.NoObject && skipped.Source.Line > 0

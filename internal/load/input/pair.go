@@ -17,9 +17,10 @@ type Pair struct {
 	// Sides are the options that were read.
 	Sides Sides
 
-	Trials   []render.Trial
-	HookJobs []string            // see render.Summary.HookJobs
-	Unused   []render.UnusedFile // see render.Account
+	Trials    []render.Trial
+	HookJobs  []string            // see render.Summary.HookJobs
+	EarlyJobs []string            // see render.Summary.EarlyJobs
+	Unused    []render.UnusedFile // see render.Account
 	// GeneratorEdits lists the changed files of two Git revisions with --render.
 	GeneratorEdits []string
 	Replacements   []effect.Replacement // see render.Change.Replacements

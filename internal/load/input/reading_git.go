@@ -124,6 +124,7 @@ func (c *comparison) readTree(ctx context.Context, r *reading) (*reading, error)
 	}
 	from.Rendering.Generator.Revision = r.revision
 	from.Rendering.MayBeBroken = isBase
+	from.Rendering.HasHead = isBase && c.readsHeadFromTree()
 	if !isBase && from.Rendering.Base == nil {
 		from.Rendering.BaseDirectory = c.baseRead.summary()
 	}
@@ -145,6 +146,12 @@ func (c *comparison) readTree(ctx context.Context, r *reading) (*reading, error)
 		r.missing = append(r.missing, typed[inside])
 	}
 	return r, nil
+}
+
+// readsHeadFromTree is false if the head is a directory, a stored file or a cluster.
+func (c *comparison) readsHeadFromTree() bool {
+	_, head := c.Revisions()
+	return c.Head == "" || head != "" || c.Rendering.HeadIsCheckout
 }
 
 func (c *comparison) open(ctx context.Context) error {

@@ -5,8 +5,11 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"slices"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // renderUnchecked shows which files the environments that the command omits read. It downloads nothing.
@@ -23,6 +26,30 @@ func (c *comparison) renderUnchecked(ctx context.Context, trees ...fs.FS) (summa
 		}
 	}
 	return summaries
+}
+
+// markResolvedConflicts lets the user accept each new conflict of overlays that no environment has with the head's settings.
+func (c *comparison) markResolvedConflicts(ctx context.Context, head *Mesh) {
+	isConflict := func(gap result.Gap) bool { return gap.Unacceptable }
+	if c.Rendering.HeadEnvironments == nil || head.tree == nil || !slices.ContainsFunc(head.Snapshot.Gaps, isConflict) {
+		return
+	}
+	var remaining []string
+	for _, options := range c.Rendering.HeadEnvironments() {
+		_, err := c.renderInTree(ctx, options, head.tree)
+		if conflict, found := errors.AsType[*render.Conflict](err); found {
+			remaining = append(remaining, conflict.Sources...)
+		}
+	}
+	head.Snapshot.Gaps = slices.Clone(head.Snapshot.Gaps)
+	for i, gap := range head.Snapshot.Gaps {
+		if isConflict(gap) && !slices.Contains(remaining, gap.Object.Name) {
+			gap.Unacceptable = false
+			head.Snapshot.Gaps[i] = effect.Problem("%s", effect.MessageOf(gap).Problem).
+				Explain("The new settings resolve this conflict, but the check uses the earlier ones.").
+				Next("Check that the new settings cover everything that you deploy, and accept the change.").Describe(gap)
+		}
+	}
 }
 
 func (c *comparison) renderInTree(ctx context.Context, o render.Options, tree fs.FS) (*render.Result, error) {

@@ -41,6 +41,7 @@ func (r *run) collect(roots []*entry, steps []*step) {
 	for _, s := range steps {
 		summary.count(s)
 		summary.HookJobs = append(summary.HookJobs, s.hookJobs...)
+		s.collectEarlyJobs(summary)
 		if s.generatesMesh && s.object.Kind != HelmfileKind {
 			summary.Generated = append(summary.Generated, s.controller.Name)
 		}

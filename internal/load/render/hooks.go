@@ -18,6 +18,8 @@ type HookPhase struct {
 	Running string
 	// Finished are omitted, apart from Running. See Summary.HookJobs.
 	Finished []string
+	// IsEarly selects the moment before the ordinary resources of Running's release are applied. See Summary.EarlyJobs.
+	IsEarly bool
 }
 
 // IsHookJob reports whether an element of Summary.HookJobs stands for a workload name.
@@ -34,6 +36,7 @@ type hook struct {
 	phase, weight int
 	isDeleted     bool // when it succeeds
 	isUnused      bool // no deployment creates it
+	isEarly       bool // an upgrade creates it before the ordinary resources
 }
 
 func helmHook(doc *source.Document) *hook {
@@ -46,6 +49,7 @@ func helmHook(doc *source.Document) *hook {
 	}
 	h := &hook{ID: doc.ID, isUnused: helm.IsUnusedHook(*doc)}
 	h.events = slices.DeleteFunc(events, func(event string) bool { return !isDeployment(event) })
+	h.isEarly = slices.Contains(h.events, "pre-upgrade")
 	h.weight, _ = strconv.Atoi(annotation(doc, "helm.sh/hook-weight")) // Helm treats an invalid weight as 0
 	h.isDeleted = slices.Contains(annotationList(doc, "helm.sh/hook-delete-policy"), "hook-succeeded")
 	return h
@@ -69,6 +73,7 @@ func argoHook(doc *source.Document) *hook {
 	}
 	h.phase = slices.IndexFunc([]string{"presync", "sync", "postsync"}, func(phase string) bool { return slices.Contains(phases, phase) })
 	h.isUnused = h.phase < 0
+	h.isEarly = h.phase == 0
 	if wave, err := strconv.Atoi(annotation(doc, "argocd.argoproj.io/sync-wave")); err == nil {
 		h.weight = wave
 	}
@@ -84,9 +89,9 @@ func (h *hook) isJob() bool { return h != nil && !h.isUnused && (h.Kind == "Job"
 func (h *hook) isTransient() bool { return h != nil && (h.isUnused || h.isDeleted && !h.isJob()) }
 
 // routesRequests reports a kind that can change the outcome of a Job's requests.
-func (h *hook) routesRequests() bool {
-	isServer := h.Kind == "Service" || h.Group == "apps"
-	return isServer || strings.HasSuffix(h.Group, "istio.io") || strings.HasSuffix(h.Group, "networking.k8s.io")
+func routesRequests(id source.ID) bool {
+	isServer := id.Kind == "Service" || id.Group == "apps"
+	return isServer || strings.HasSuffix(id.Group, "istio.io") || strings.HasSuffix(id.Group, "networking.k8s.io")
 }
 
 // sees reports whether a transient hook exists during every run of a Job.
@@ -113,6 +118,7 @@ func jobPattern(doc *source.Document) string {
 
 // inHookPhase returns the resources of one release or Application that exist in the selected phase.
 func (s *step) inHookPhase(docs []source.Document, hookOf func(*source.Document) *hook) (kept []source.Document) {
+	s.hookOf = hookOf
 	hooks := make([]*hook, len(docs))
 	isLasting := map[source.ID]bool{}
 	for i := range docs {
@@ -132,7 +138,7 @@ func (s *step) inHookPhase(docs []source.Document, hookOf func(*source.Document)
 				continue
 			}
 			exists[sibling] = exists[sibling] || isRunning || sibling.Kind == "ConfigMap"
-			if sibling.routesRequests() {
+			if routesRequests(sibling.ID) {
 				s.hookJobs = append(s.hookJobs, pattern)
 			}
 		}

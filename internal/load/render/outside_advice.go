@@ -37,12 +37,35 @@ func (a *OutsideAdvice) nextStep(unchecked, unassigned []UnusedFile) string {
 	return premise + step + " Otherwise, add " + subject + ` to "exclude", on the target branch first if the check uses --settings-from base.`
 }
 
-// BackendStep says how to check the new Services among some unassigned files. It returns "" if there are none.
-func (a *OutsideAdvice) BackendStep(unassigned []UnusedFile) string {
-	if len(withBackends(unassigned)) == 0 {
+// BackendStep says how to check the unassigned files that define the Service for a missing host. It returns "" if there are none.
+// The other files of their directories are included, because they can have the workloads.
+func (a *OutsideAdvice) BackendStep(unassigned []UnusedFile, missingHosts []string) string {
+	directories := map[string]bool{}
+	for _, file := range withBackends(unassigned) {
+		if slices.ContainsFunc(missingHosts, file.mayDefineService) {
+			directories[path.Dir(file.Name)] = true
+		}
+	}
+	if len(directories) == 0 {
 		return ""
 	}
-	return "If a new file outside the environments defines the missing Service, " + a.inclusionStep(unassigned, "it")
+	isUnrelated := func(file UnusedFile) bool {
+		return !directories[path.Dir(file.Name)] && (!file.addsBackend || len(file.services) > 0)
+	}
+	files := slices.DeleteFunc(slices.Clone(unassigned), isUnrelated)
+	return "If a new file outside the environments defines the missing Service, " + a.inclusionStep(files, "it")
+}
+
+func (file UnusedFile) mayDefineService(host string) bool {
+	name, rest, _ := strings.Cut(host, ".")
+	namespace, _, _ := strings.Cut(rest, ".")
+	isRendered := slices.ContainsFunc(file.inclusions, func(in inclusion) bool { return in.method != addManifests })
+	return host != "" && slices.ContainsFunc(file.services, func(id source.ID) bool {
+		if isRendered || id.Name == "" { // a kustomization can add a prefix or suffix, and replace the namespace
+			return strings.Contains(name, id.Name)
+		}
+		return id.Name == name && (id.Namespace == "" || namespace == "" || id.Namespace == namespace)
+	})
 }
 
 // MoveStep says how to check a removed resource that one of some unassigned files now has. It returns "" if none has it.

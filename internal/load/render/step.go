@@ -24,11 +24,12 @@ import (
 type step struct {
 	*run
 	entry         *entry
-	parent        *step           // the controller that deploys this one
-	controller    source.Document // zero if the step renders the entry itself
-	hookJobs      []string        // see Summary.HookJobs
-	spec          string          // digest of the controller's spec
-	object        result.Ref      // what gaps refer to
+	parent        *step                        // the controller that deploys this one
+	controller    source.Document              // zero if the step renders the entry itself
+	hookJobs      []string                     // see Summary.HookJobs
+	hookOf        func(*source.Document) *hook // nil unless the step's tool runs hooks
+	spec          string                       // digest of the controller's spec
+	object        result.Ref                   // what gaps refer to
 	known         *index
 	generatesMesh bool // see omitGenerated
 	downloaded    bool // it built a kustomization with remote resources

@@ -83,6 +83,7 @@ func (inv *inventory) rivalsOfBase() (rivals []rival) {
 				Next("In .mesh-audit.yaml, give each of them its own environment, or add %s to \"exclude\". "+
 					"If the check uses --settings-from base, then also accept its result.", p.name))
 		gap.Blocks = result.BlocksAll
+		gap.Unacceptable = true // until the settings of the head are known to resolve the conflict
 		var contents []any
 		for _, file := range filesBelow(p.path) {
 			contents = append(contents, significantFile(file))

@@ -41,6 +41,15 @@ func (f File) RenderOptions(environment string) (render.Options, error) {
 	return RenderOptionsOf(&v.Sides.Options.Options), nil
 }
 
+func (p *Plan) headEnvironments() (inputs []render.Options) {
+	for _, name := range p.files.Head.WithInput(false) {
+		if options, err := p.files.Head.RenderOptions(name); err == nil { // the environment's own check reports the error
+			inputs = append(inputs, options)
+		}
+	}
+	return inputs
+}
+
 // uncheckedEnvironments returns the inputs of the environments that the comparison omits, including those that the change removes.
 func (p *Plan) uncheckedEnvironments() (inputs []render.Options) {
 	seen := slices.Clone(p.Names)

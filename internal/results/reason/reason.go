@@ -97,7 +97,7 @@ func gaps(list []result.Gap) (reasons []result.DiffReason) {
 			continue
 		}
 		r := result.DiffReason{
-			Kind: result.ReasonGap, Object: g.Object, Side: g.Side, Text: g.Text, Code: g.Code, Blocks: g.Blocks, Acceptable: true,
+			Kind: result.ReasonGap, Object: g.Object, Side: g.Side, Text: g.Text, Code: g.Code, Blocks: g.Blocks, Acceptable: !g.Unacceptable,
 			Message: g.Message,
 		}
 		if g.Kind == result.Unread {

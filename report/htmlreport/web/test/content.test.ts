@@ -151,3 +151,10 @@ test("suggest finds every host that a Sidecar drops", async (t) => {
   await table.getByRole("searchbox").fill("team-7/default");
   assert.match(await table.locator("output").innerText(), / of 70$/); // the Services of the other seven namespaces
 });
+
+test("the search of the risks finds a host that is no row's example", async (t) => {
+  const file = save("risks.json", Array.from({ length: 80 }, (_, i) => application(`team-${i % 16}`, `app-${i}`)).join(""));
+  const page = await open(t, report("html", ["suggest", "-f", file, "--inject", "all"]));
+  await page.getByLabel("Search Risks").fill("app-79.team-15");
+  assert.match(await page.locator("#risks output").first().innerText(), /\b15 of 16\b/); // every other namespace drops it
+});

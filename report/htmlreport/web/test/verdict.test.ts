@@ -14,27 +14,28 @@ const entries = (n: number) =>
     ports: [{ name: "tls", number: 443, protocol: "TLS" }],
   });
 
-/** Returns a repository whose change exceeds the budget in prod, and deletes a Service in staging. */
-function twoRedEnvironments(): string {
+/** Returns a repository whose change exceeds the budget in prod, and replaces the mesh of staging. */
+function twoRedEnvironments(name: string, staging: string): string {
   const root = dirname(
-    save("red/.mesh-audit.yaml", "environments: {prod: prod, staging: staging}\ninject: all\nfail-on: [lost, size>40kB]\n"),
+    save(`${name}/.mesh-audit.yaml`, "environments: {prod: prod, staging: staging}\ninject: all\nfail-on: [lost, size>40kB]\n"),
   );
-  save("red/prod/mesh.json", mesh + entries(1));
-  save("red/staging/mesh.json", mesh);
+  save(`${name}/prod/mesh.json`, mesh + entries(1));
+  save(`${name}/staging/mesh.json`, mesh);
   const git = (...args: string[]) =>
     execFileSync("git", ["-c", "user.name=test", "-c", "user.email=test@example.com", ...args], { cwd: root });
   git("init", "-q");
   git("add", "-A");
   git("commit", "-qm", "base");
-  save("red/prod/mesh.json", mesh + entries(40));
-  save("red/staging/mesh.json", application("shop", "web") + application("data", "db"));
+  save(`${name}/prod/mesh.json`, mesh + entries(40));
+  save(`${name}/staging/mesh.json`, staging);
   return root;
 }
 
 test("each red environment has its own next step, cards and link to its changes", async (t) => {
-  const page = await open(t, report("html", ["diff", "--base", "HEAD"], twoRedEnvironments()));
+  const root = twoRedEnvironments("red", application("shop", "web") + application("data", "db"));
+  const page = await open(t, report("html", ["diff", "--base", "HEAD"], root));
   await screenshot(page, "two-red-environments");
-  assert.match(await page.title(), /^mesh-audit diff: (prod|staging): (BREAKING|FAILED): /);
+  assert.match(await page.title(), /^mesh-audit diff: (prod: FAILED, staging: BREAKING|staging: BREAKING, prod: FAILED)$/);
   const [first = "", second = ""] = (await page.locator("header").innerText())
     .split(/^(?=(?:prod|staging): (?:BREAKING|FAILED))/m)
     .slice(1);
@@ -45,6 +46,19 @@ test("each red environment has its own next step, cards and link to its changes"
   const links = await page.locator(".digest a").evaluateAll((anchors) => anchors.map((a) => a.getAttribute("href")));
   assert.deepEqual(links.sort(), ["#prod-proxy-configuration", "#staging-proxy-configuration"]);
   for (const link of links) assert.equal(await page.locator(`section${link}`).count(), 1);
+});
+
+test("environments that exceed the budget for different reasons have their own headlines and causes", async (t) => {
+  const root = twoRedEnvironments("budgets", mesh + entries(60).replace('"partners"', '"vendors"'));
+  const page = await open(t, report("html", ["diff", "--base", "HEAD"], root));
+  assert.match(await page.title(), /prod: FAILED/);
+  assert.match(await page.title(), /staging: FAILED/);
+  const blocks = (await page.locator("header").innerText()).split(/^(?=(?:prod|staging): FAILED)/m).slice(1);
+  const causes = blocks.map((block) => [block.split(":")[0], /ServiceEntry shop\/(\w+)/.exec(block)?.[1]]);
+  assert.deepEqual(causes.sort(), [
+    ["prod", "partners"],
+    ["staging", "vendors"],
+  ]);
 });
 
 test("a failed budget draws the limit, and marks the workloads above it", async (t) => {
