@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"regexp"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -36,9 +38,18 @@ func (a *guardedApp) principal() string {
 	return "cluster.local/ns/" + a.namespace + "/sa/" + a.account
 }
 
+type dataPlane string
+
+const (
+	withSidecars  dataPlane = "sidecars"
+	withZtunnel   dataPlane = "ztunnel"
+	withWaypoints dataPlane = "waypoints"
+)
+
 // guardedMesh admits only the requests that its workloads are configured to send.
 type guardedMesh struct {
 	*rand.Rand
+	plane           dataPlane
 	apps            []*guardedApp
 	gateway         *guardedApp
 	networkPolicies bool
@@ -47,16 +58,19 @@ type guardedMesh struct {
 }
 
 // newGuardedMesh returns two namespaces with two applications each. Every application calls the next one.
-func newGuardedMesh(seed uint64) *guardedMesh {
-	m := &guardedMesh{Rand: rand.New(rand.NewPCG(seed, 0)), imports: map[string][]string{}, entries: map[string]string{}}
+func newGuardedMesh(seed uint64, plane dataPlane) *guardedMesh {
+	m := &guardedMesh{Rand: rand.New(rand.NewPCG(seed, 0)), plane: plane, imports: map[string][]string{}, entries: map[string]string{}}
 	m.gateway = &guardedApp{namespace: "edge", name: "public", account: "public-istio"}
-	m.networkPolicies = m.IntN(2) == 0
-	hasSidecars, hasExports := m.IntN(3) == 0, m.IntN(3) == 0
+	m.networkPolicies = m.IntN(2) == 0 && plane == withSidecars
+	hasSidecars, hasExports := m.IntN(3) == 0 && plane == withSidecars, m.IntN(3) == 0 && plane == withSidecars
 	names := []string{"basket", "ledger", "mailer", "search"}
 	for i, n := range m.Perm(len(names)) {
 		app := &guardedApp{
 			namespace: []string{"east", "west"}[i/2], name: names[n], account: names[n], port: []int{3000, 8080}[m.IntN(2)],
 			methods: []string{"", "methods: [GET, POST], "}[m.IntN(2)], versions: []string{"v1"},
+		}
+		if plane == withZtunnel {
+			app.methods = ""
 		}
 		if hasExports {
 			app.exportTo = []string{"."}
@@ -96,11 +110,16 @@ func joinEach[T any](items []T, text func(T) string) string {
 }
 
 func (m *guardedMesh) String() string {
-	text := meshtest.Namespaces("east", "west", "edge") + meshtest.MeshConfig("outboundTrafficPolicy: {mode: REGISTRY_ONLY}") +
+	text := meshtest.Namespaces("edge") + meshtest.MeshConfig("outboundTrafficPolicy: {mode: REGISTRY_ONLY}") +
 		customResource("gateway.networking.k8s.io/v1", "Gateway", "edge/public",
 			"gatewayClassName: istio, listeners: [{name: http, port: 80, protocol: HTTP}]")
 	for _, namespace := range []string{"east", "west"} {
-		text += meshtest.Object("AuthorizationPolicy", namespace+"/allow-metrics", "rules: [{to: [{operation: {ports: ['9090']}}]}]")
+		metrics := meshtest.Object("AuthorizationPolicy", namespace+"/allow-metrics", "rules: [{to: [{operation: {ports: ['9090']}}]}]")
+		text += map[dataPlane]string{
+			withSidecars:  meshtest.Namespaces(namespace) + metrics,
+			withZtunnel:   meshtest.Namespace(namespace, meshtest.Ambient) + metrics,
+			withWaypoints: meshtest.Namespace(namespace, meshtest.Ambient, meshtest.UseWaypoint) + meshtest.Waypoint(namespace+"/waypoint"),
+		}[m.plane]
 		if hosts := m.imports[namespace]; hosts != nil {
 			text += meshtest.Object("Sidecar", namespace+"/default", "egress: [{hosts: "+joinEach(hosts, strconv.Quote)+"}]")
 		}
@@ -154,12 +173,16 @@ func (a *guardedApp) routes() (text string) {
 
 func (m *guardedMesh) policiesOf(a *guardedApp) string {
 	name, selector := a.namespace+"/"+a.name, "{matchLabels: {app: "+a.name+"}}"
+	target, port := "selector: "+selector, a.port
+	if m.plane == withWaypoints {
+		target, port = "targetRefs: [{group: '', kind: Service, name: "+a.name+"}]", 80
+	}
 	rules := joinEach(a.principals, func(principal string) string {
-		return fmt.Sprintf("{from: [{source: {principals: [%s]}}], to: [{operation: {%sports: ['%d']}}]}", principal, a.methods, a.port)
+		return fmt.Sprintf("{from: [{source: {principals: [%s]}}], to: [{operation: {%sports: ['%d']}}]}", principal, a.methods, port)
 	})
-	text := meshtest.Object("AuthorizationPolicy", name, "selector: "+selector, "rules: "+rules)
+	text := meshtest.Object("AuthorizationPolicy", name, target, "rules: "+rules)
 	if a.denied != nil {
-		text += meshtest.Object("AuthorizationPolicy", name+"-blocked", "selector: "+selector, "action: DENY",
+		text += meshtest.Object("AuthorizationPolicy", name+"-blocked", target, "action: DENY",
 			"rules: [{from: [{source: {principals: "+joinEach(a.denied, strconv.Quote)+"}}]}]")
 	}
 	if !m.networkPolicies {
@@ -257,53 +280,110 @@ var everydayChanges = map[string]everydayChange{
 	},
 }
 
-func TestRepairPassesAndOpensNothingElse(t *testing.T) {
+func TestPatchWorksAndOpensNothingElse(t *testing.T) {
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip("no git program")
+	}
+	ofPolicies := []string{"new call", "renamed account", "denied client", "revoked client"}
 	for i, name := range slices.Sorted(maps.Keys(everydayChanges)) {
-		for round := range meshtest.Seeds(1, 12) {
-			seed := round*100 + uint64(i)
-			t.Run(fmt.Sprint(name, "/", seed), func(t *testing.T) { testRepair(t, seed, everydayChanges[name]) })
+		for _, plane := range []dataPlane{withSidecars, withZtunnel, withWaypoints} {
+			if plane != withSidecars && !slices.Contains(ofPolicies, name) {
+				continue
+			}
+			for round := range meshtest.Seeds(1, 12) {
+				seed := round*100 + uint64(i)
+				t.Run(fmt.Sprint(name, "/", plane, "/", seed), func(t *testing.T) { testPatch(t, newGuardedMesh(seed, plane), everydayChanges[name]) })
+			}
 		}
 	}
 }
 
-func testRepair(t *testing.T, seed uint64, change everydayChange) {
-	m := newGuardedMesh(seed)
-	first := m.IntN(len(m.apps))
+func testPatch(t *testing.T, m *guardedMesh, change everydayChange) {
+	t.Chdir(t.TempDir())
+	first, isBlockStyle, hasOverlay := m.IntN(len(m.apps)), m.IntN(2) == 0, m.IntN(2) == 0
 	app := func(offset int) *guardedApp { return m.apps[(first+offset)%len(m.apps)] }
-	var base string
-	companion := change(m, app(0), app(1), app(2+m.IntN(2)), func() { base = m.String() })
-	head := m.String()
-	status, d := checkForRepair(t, base, head)
-	if status != 1 || (len(d.Repair) > 0) != (companion != nil) {
-		t.Fatalf("exit status %d, repair %+v, want 1 and a repair: %t", status, d.Repair, companion != nil)
+	save := func(dir string) (input []string) { return saveMesh(t, dir, m.String(), isBlockStyle, hasOverlay) }
+	var base []string
+	companion := change(m, app(0), app(1), app(2+m.IntN(2)), func() { base = save("before") })
+	head := save("after")
+	check := []string{"diff", base[1], head[1], "--fail-on", "lost,unreachable"}
+	status, patch, _ := run(t, append(check, "-o", "patch")...)
+	if status != 1 || (patch != "") != (companion != nil) {
+		_, report, stderr := run(t, check...)
+		t.Fatalf("exit status %d, want 1 and a patch: %t\n%s%s", status, companion != nil, report, stderr)
 	}
 	if companion == nil {
 		return
 	}
-	repaired := withRepair(t, head, d.Repair)
-	if status, _ := checkForRepair(t, base, repaired); status != 0 {
-		t.Errorf("exit status %d with the repair %+v", status, d.Repair)
+	apply := exec.CommandContext(t.Context(), "git", "apply")
+	apply.Stdin = strings.NewReader(patch)
+	if output, err := apply.CombinedOutput(); err != nil {
+		t.Fatalf("%s%s", output, patch)
+	}
+	if status, report, _ := run(t, check...); status != 0 {
+		t.Errorf("exit status %d with the patch\n%s%s", status, patch, report)
+	}
+	for client, urls := range m.trueRequests() {
+		for _, url := range urls {
+			if status, report, stderr := run(t, slices.Concat([]string{"explain", client}, strings.Fields(url), head)...); status != 0 {
+				t.Errorf("%s cannot send %s\n%s%s%s", client, url, patch, report, stderr)
+			}
+		}
 	}
 	companion()
-	if got, want := grantsOf(t, repaired), grantsOf(t, m.String()); !got.Equal(want) {
-		t.Errorf("the repair %+v also allows %v, and lacks %v", d.Repair, sets.List(got.Difference(want)), sets.List(want.Difference(got)))
+	if got, want := grantsOf(t, head), grantsOf(t, save("wanted")); !got.Equal(want) {
+		t.Errorf("the patch also allows %v, and lacks %v\n%s", sets.List(got.Difference(want)), sets.List(want.Difference(got)), patch)
 	}
 }
 
-func checkForRepair(t *testing.T, base, head string) (status int, d result.Diff) {
-	t.Helper()
-	status, stdout, stderr := run(t, "diff", saveText(t, "base.yaml", base), saveText(t, "head.yaml", head),
-		"--fail-on", "lost,unreachable", "-o", "json")
-	if err := json.Unmarshal([]byte(stdout), &d); err != nil {
-		t.Fatal(err, stderr)
+// trueRequests returns the arguments of explain for each client. The manifests show neither these methods nor these paths.
+func (m *guardedMesh) trueRequests() map[string][]string {
+	requests := map[string][]string{}
+	for _, app := range m.apps {
+		client := app.namespace + "/" + app.name + "-" + app.versions[0]
+		for _, url := range app.urls {
+			if strings.HasPrefix(url, "http:") {
+				url += "/orders/7 -X POST"
+			}
+			requests[client] = append(requests[client], url)
+		}
+		if app.isPublic {
+			requests["edge/public-istio"] = []string{"http://shop.example.com/orders/7 -X POST"}
+		}
 	}
-	return status, d
+	return requests
+}
+
+// saveMesh writes manifests to a directory, and returns the flag and the path that read them.
+func saveMesh(t *testing.T, dir, manifests string, isBlockStyle, hasOverlay bool) []string {
+	t.Helper()
+	documents := strings.Split(manifests, "---\n")
+	for i := 1; isBlockStyle && i < len(documents); i++ {
+		var value any
+		if err := yaml.Unmarshal([]byte(documents[i]), &value); err != nil {
+			t.Fatal(err)
+		}
+		text, _ := yaml.Marshal(value)
+		documents[i] = string(text)
+	}
+	files, input := map[string]string{"base/mesh.yaml": strings.Join(documents, "---\n")}, []string{"-f", dir + "/base"}
+	if hasOverlay {
+		files["base/kustomization.yaml"], files["prod/kustomization.yaml"] = "resources:\n- mesh.yaml\n", "resources: [../base]\n"
+		input = []string{"-k", dir + "/prod"}
+	}
+	for name, text := range files {
+		if err := os.MkdirAll(filepath.Join(dir, filepath.Dir(name)), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		write(t, filepath.Join(dir, name), text)
+	}
+	return input
 }
 
 // grantsOf lists who can send which requests.
-func grantsOf(t *testing.T, manifests string) sets.Set[string] {
+func grantsOf(t *testing.T, input []string) sets.Set[string] {
 	t.Helper()
-	_, stdout, stderr := run(t, "access", "-f", saveText(t, "mesh.yaml", manifests), "--all", "-o", "json")
+	_, stdout, stderr := run(t, append([]string{"access", "--all", "-o", "json"}, input...)...)
 	var report result.AccessReport
 	if err := json.Unmarshal([]byte(stdout), &report); err != nil || len(report.Entries) == 0 {
 		t.Fatal(err, stderr)
@@ -315,45 +395,4 @@ func grantsOf(t *testing.T, manifests string) sets.Set[string] {
 		}
 	}
 	return grants
-}
-
-// withRepair edits manifests as docs/failed-check.md describes, without the code that verifies a repair.
-func withRepair(t *testing.T, manifests string, fixes []result.Fix) string {
-	t.Helper()
-	documents := strings.Split(manifests, "---\n")
-	for _, fix := range fixes {
-		if fix.Field == "" {
-			documents = append(documents, fix.YAML+"\n")
-			continue
-		}
-		before := strings.Join(strings.SplitAfter(manifests, "\n")[:max(fix.Object.Source.Line-1, 0)], "")
-		i := strings.Count(before, "---\n")
-		var document, value any
-		if yaml.Unmarshal([]byte(documents[i]), &document) != nil || yaml.Unmarshal([]byte(fix.YAML), &value) != nil || document == nil {
-			t.Fatalf("cannot apply %+v", fix)
-		}
-		text, _ := yaml.Marshal(withValue(document, regexp.MustCompile(`[^.\[\]]+`).FindAllString(fix.Field, -1), value))
-		documents[i] = string(text)
-	}
-	return strings.Join(documents, "---\n")
-}
-
-func withValue(at any, path []string, value any) any {
-	switch at := at.(type) {
-	case []any:
-		if len(path) == 0 {
-			return append(at, value.([]any)...)
-		}
-		i, _ := strconv.Atoi(path[0])
-		at[i] = withValue(at[i], path[1:], value)
-	case map[string]any:
-		if len(path) == 0 {
-			maps.Copy(at, value.(map[string]any))
-		} else {
-			at[path[0]] = withValue(at[path[0]], path[1:], value)
-		}
-	default:
-		return value
-	}
-	return at
 }

@@ -31,18 +31,20 @@ func ruleFor(account, operation string) string {
 	return "{from: [{source: {serviceAccounts: [shop/" + account + "]}}], to: [{operation: {" + operation + "}}]}"
 }
 
-func TestRepairCopiesSuitableConditions(t *testing.T) {
-	admin := "{from: [{source: {serviceAccounts: [shop/admin]}}]}"
+func TestRepairCopiesSharedLimits(t *testing.T) {
+	admin, reader := ruleFor("console", "paths: [/admin/*]"), ruleFor("a", "methods: [GET]")
 	health, api := ruleFor("probe", "methods: [GET], paths: [/healthz]"), ruleFor("web", "paths: [/api/*]")
-	for name, c := range map[string]struct{ policy, want string }{
-		"not an administrator's": {stockPolicy(admin, ruleFor("web", "methods: [GET]")), `operation: \{methods: \[GET\], ports`},
-		"fewest methods":         {stockPolicy(ruleFor("a", "methods: [GET, PUT]"), ruleFor("b", "methods: [GET]")), `methods: \[GET\], ports`},
-		"the only paths":         {stockPolicy(api), `operation: \{paths: \[/api/\*\], ports`},
-		"not a probe's":          {stockPolicy(health, ruleFor("web", "methods: [GET, PUT]")), `methods: \[GET, PUT\], ports`},
-		"no rule suits":          {stockPolicy(health, api), `No repair is proposed, because it is not clear which`},
+	for name, c := range map[string]struct{ policy, path, want string }{
+		"not an administrator's": {stockPolicy(admin, reader), "", `but only with methods GET\..*operation: \{methods: \[GET\], ports`},
+		"only an administrator":  {stockPolicy(admin), "", `operation: \{notPaths: \[/admin/\*\], ports`},
+		"not a probe's":          {stockPolicy(health, api), "", `operation: \{paths: \[/api/\*\], ports`},
+		"only a probe":           {stockPolicy(health), "", `operation: \{ports`},
+		"different limits":       {stockPolicy(reader, ruleFor("b", "methods: [PUT]")), "", `No repair .* have different limits`},
+		"the URL's path":         {stockPolicy(api), "/api/v1", `operation: \{paths: \[/api/\*\], ports`},
+		"another path":           {stockPolicy(api), "/reports", `No repair .* has a path that the other clients`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			expectText(t, failedReport(t, c.policy, c.policy+workerCalling("http://stock.data")), c.want)
+			expectText(t, failedReport(t, c.policy, c.policy+workerCalling("http://stock.data"+c.path)), c.want)
 		})
 	}
 }
@@ -62,8 +64,8 @@ func TestRepairIsNeverTooWide(t *testing.T) {
 			[]string{`No rule of AuthorizationPolicy data/stock allows`, `uses the default service account`, `!To keep`}},
 		"misspelled host": {entry, workerCalling("https://api.curency.example.com"), []string{`might be a misspelling`, `!To keep`}},
 		"short name of a Service": {meshtest.Object("Sidecar", "shop/default", "egress: [{hosts: [./*]}]"), worker,
-			[]string{`make this edit to Sidecar shop/default`, `!kind: ServiceEntry`}},
-		"TCP host": {"", workerCalling("postgres://db.example.com:5432"), []string{`!To keep`}},
+			[]string{`edits Sidecar shop/default`, `!kind: ServiceEntry`}},
+		"TCP host": {"", workerCalling("postgres://db.example.com:5432"), []string{`Add a ServiceEntry for db.example.com`, `!To keep`}},
 	} {
 		t.Run(name, func(t *testing.T) { expectText(t, failedReport(t, c.before, c.before+c.added), c.want...) })
 	}
@@ -149,7 +151,7 @@ func TestRepairRestoresNoRetiredHost(t *testing.T) {
 func TestRepairStatesReachOfRootSidecar(t *testing.T) {
 	sidecar := meshtest.Object("Sidecar", "istio-system/default", "egress: [{hosts: [./*]}]")
 	expectText(t, failedReport(t, sidecar, sidecar+workerCalling("http://stock.data.svc.cluster.local")),
-		`edit to Sidecar istio-system/default.*in all namespaces`)
+		`edits Sidecar istio-system/default.*in all namespaces`)
 }
 
 func TestBlockedConnectionNamesOwnPolicyFirst(t *testing.T) {

@@ -95,9 +95,9 @@ func TestScopeMentionsLint(t *testing.T) {
 func TestExclusionNeedsNoImport(t *testing.T) {
 	base := newStore()
 	for hosts, want := range map[string]string{
-		"'*/*', '~billing/*'":        `!Add this to`,
-		"./*, tools/*, '~billing/*'": `!Add this to`,
-		"./*, tools/*, '~edge/*'":    `Add this to spec.egress\[0\].hosts`,
+		"'*/*', '~billing/*'":        `Next: Remove or narrow the ~ exclusion in Sidecar store/default`,
+		"./*, tools/*, '~billing/*'": `Next: Remove or narrow the ~ exclusion in Sidecar store/default`,
+		"./*, tools/*, '~edge/*'":    `Next: To keep the change, .* Sidecar store/default.* billing/invoices`,
 	} {
 		sidecar := storeEdit{"Sidecar store/default", "egress: [{hosts: [" + hosts + "]}]"}
 		expectText(t, storeText(t, base, base.with(sidecar), "--fail-on", "lost"), `detail: Sidecar store/default`, want)

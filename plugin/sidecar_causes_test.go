@@ -57,7 +57,7 @@ func TestSidecarOfAnUnaffectedClientIsNoCause(t *testing.T) {
 			client+",web,stock.data.svc.cluster.local\n")
 		status, stdout, stderr := run(t, "diff", "--on", manifestFile(t, base), "-f", manifestFile(t, sidecars),
 			"--traffic", observed, "--fail-on", "lost")
-		if status != 1 || !strings.Contains(stdout, "Next: To keep the change, make this edit to Sidecar "+client+"/default") {
+		if status != 1 || !strings.Contains(stdout, "Next: To keep the change, apply the patch, which edits Sidecar "+client+"/default") {
 			t.Errorf("%s: exit status %d\n%s%s", client, status, stdout, stderr)
 		}
 	}

@@ -155,9 +155,7 @@ func (e environment) page(input string) *htmlreport.Page {
 		Digests: e.proxyDigests(),
 		Next:    joinSentences(next.text, next.remedy),
 	}
-	for _, edit := range next.edits {
-		page.NextEdits = append(page.NextEdits, htmlreport.Listing{Title: edit.Text, Code: edit.Code})
-	}
+	page.NextEdits = view.repairListings(next)
 	if cause, _ := view.cause(); cause != "" {
 		page.Alerts = append(page.Alerts, htmlreport.Message{Label: "Cause:", Text: cause})
 	}

@@ -5,6 +5,7 @@
 //
 // Open finds the deployers. Prepare places each change, renders every environment with the staged files, and keeps a change
 // only if the renderings differ in exactly that change. Write then replaces the files.
+// Patch does the same for the repairs of a failed check, in all environments together, and returns a unified diff.
 //
 // A scanner builds the inventory, which records what the repository deploys and knows nothing about changes.
 // A placer reads the inventory, and decides where a change may go. A stage edits the files in memory, and checks the result.

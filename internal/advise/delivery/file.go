@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -138,6 +139,11 @@ func fieldsAt(value any, key string) map[string]any {
 
 func (f *file) hasResources() bool {
 	return slices.ContainsFunc(f.documents, func(d *document) bool { return d.value != nil })
+}
+
+// isTemplate reports a file of a chart that has a template action, even if it is also valid YAML.
+func (f *file) isTemplate() bool {
+	return len(inputsFor(f.path)) > 1 && bytes.Contains(f.raw, []byte("{{"))
 }
 
 // cannotAppend explains why the file takes no new document, or returns "".

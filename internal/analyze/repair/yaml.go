@@ -8,6 +8,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/lib/yamltext"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
 
 type fields = map[string]any
@@ -49,9 +50,32 @@ func listOf[T any](items ...T) string {
 	return strings.Join(lines, "\n")
 }
 
-// newResource returns a fix that creates a resource. spec has the lines of its spec, without indentation.
-func newResource(apiVersion string, object result.Ref, spec ...string) result.Fix {
+// newResource returns an edit that creates a resource for a workload. spec has the lines of its spec, without indentation.
+func newResource(apiVersion string, object result.Ref, beside *dataplane.Pod, spec ...string) Edit {
 	head := yamltext.Sprintf("apiVersion: %s\nkind: %s\nmetadata: {name: %s, namespace: %s}\nspec:\n  ",
 		apiVersion, object.Kind, object.Name, object.Namespace)
-	return result.Fix{Object: object, YAML: head + strings.ReplaceAll(strings.Join(spec, "\n"), "\n", "\n  ")}
+	text := head + strings.ReplaceAll(strings.Join(spec, "\n"), "\n", "\n  ")
+	return Edit{Fix: result.Fix{Object: object, YAML: text}, Beside: targetOf(beside)}
+}
+
+// addition returns an edit that adds list items or keys to a field.
+func addition(object result.Ref, field, text string) Edit {
+	return Edit{Fix: result.Fix{Object: object, Field: field, YAML: text}}
+}
+
+// AsNewResources replaces the edits of existing resources with their alternatives. It returns false if a resource has none.
+func AsNewResources(edits []Edit) (resources []Edit, isComplete bool) {
+	isReplaced := map[result.Ref]bool{}
+	for _, e := range edits {
+		switch {
+		case e.Field == "":
+			resources = append(resources, e)
+		case e.Instead != nil:
+			resources = append(resources, *e.Instead)
+			isReplaced[e.Object] = true
+		case !isReplaced[e.Object]:
+			return nil, false
+		}
+	}
+	return resources, true
 }

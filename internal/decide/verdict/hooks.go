@@ -1,7 +1,6 @@
 package verdict
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -27,7 +26,6 @@ func (o Options) inWorstHookPhase(ctx context.Context, read *input.Pair, next la
 		if job != "" && !hasHookJob(phase.Head, job) {
 			continue
 		}
-		phase.Head = cmp.Or(repaired(phase.Head, o.repair), phase.Head)
 		c, err := next(ctx, phase)
 		if err != nil {
 			return worst, err

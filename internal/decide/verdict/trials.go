@@ -182,9 +182,6 @@ func (o Options) under(ctx context.Context, t render.Trial, read *input.Pair, ne
 	if err != nil {
 		return comparison{}, ctx.Err()
 	}
-	if assumed != read {
-		assumed.Head = cmp.Or(repaired(assumed.Head, o.repair), assumed.Head)
-	}
 	c, err := next(ctx, assumed)
 	if errors.Is(err, ErrNoProxy) {
 		return comparison{}, nil

@@ -5,6 +5,7 @@ package textui
 
 import (
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -137,6 +138,16 @@ func (p *Printer) Code(code string) {
 		p.line(Plain, "", p.margin+Clean(strings.TrimSuffix(line, "\n")))
 	}
 }
+
+// Patch writes a unified diff without a margin. It keeps tabs, carriage returns and byte order marks, so that git apply accepts a copy.
+func (p *Printer) Patch(patch string) {
+	for line := range strings.Lines(patch) {
+		line = escapedInPatch.ReplaceAllStringFunc(strings.TrimSuffix(line, "\n"), escapeUnprintable)
+		p.line(map[string]Style{"+": Success, "-": Error}[line[:min(1, len(line))]], line, "")
+	}
+}
+
+var escapedInPatch = regexp.MustCompile(`\r.|[^\t\r\x{FEFF}]+`)
 
 // Table writes aligned columns, as kubectl does. The first row is the header. Cells are not wrapped.
 // While the table is too wide, the columns with the optional headers are omitted, in that order.

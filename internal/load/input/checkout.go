@@ -22,7 +22,8 @@ func (c *comparison) readCheckout(ctx context.Context, dir string, isBase bool) 
 		own = c.BaseInput
 	}
 	from := c.Options
-	from.Tree, from.MayBeMissing, from.Cache = source.Checkout(root.FS(), dir, nil), true, c.cache
+	from.Tree = c.Rendering.Staged.Over(source.Checkout(root.FS(), dir, nil), dir)
+	from.MayBeMissing, from.Cache = true, c.cache
 	from.Filenames, from.Recursive = fromCheckout(dir, own.Filenames...), own.Recursive
 	from.Kustomize, from.Kustomizations = "", fromCheckout(dir, own.AllKustomizations()...)
 	rendering := &from.Rendering

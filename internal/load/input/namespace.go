@@ -7,15 +7,17 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/load/placeholder"
 	"github.com/mesh-audit/mesh-audit/internal/resource/release"
 )
 
-// watchNamespace sets Pair.UsesNamespace while files are loaded, before placeholders add other namespaces.
+// watchNamespace sets Pair.UsesNamespace and Pair.GuessesNamespace while files are loaded, before placeholders add other namespaces.
 func (c *comparison) watchNamespace() {
 	c.found.UsesNamespace = slices.ContainsFunc(c.Delete, func(name string) bool { return strings.Count(name, "/") == 1 })
 	loaded := c.Loaded
 	c.Loaded = func(files *load.Result) {
 		c.found.UsesNamespace = c.found.UsesNamespace || c.Namespace != "" && belongsTo(files, c.Namespace)
+		c.found.GuessesNamespace = c.found.GuessesNamespace || c.Namespace == "" && placeholder.GuessesNamespace(files)
 		loaded(files)
 	}
 }

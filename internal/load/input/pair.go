@@ -27,7 +27,10 @@ type Pair struct {
 	Warnings       []result.Warning
 	// UsesNamespace reports that -n describes the input, as it does for kubectl apply and helm install. Otherwise, it is only a filter.
 	UsesNamespace bool
+	// GuessesNamespace reports that some manifests are in namespace default only because nothing specifies theirs.
+	GuessesNamespace bool
 
+	hosts      []string            // from which the base downloads
 	live       *snapshot.Snapshot  // so that a trial does not read the cluster again
 	trialCache *load.DocumentCache // nil unless there are values trials
 }

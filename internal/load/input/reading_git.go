@@ -62,6 +62,9 @@ func (c *comparison) readRevision(ctx context.Context, value, what string) (*rea
 	if err != nil {
 		return nil, err
 	}
+	if what == "--head" {
+		r.tree = c.Rendering.Staged.Over(r.tree, c.repo.top)
+	}
 	return c.readTree(ctx, r)
 }
 
@@ -206,5 +209,5 @@ func (c *comparison) openWorkTree(ctx context.Context) (fs.FS, error) {
 		return nil, err
 	}
 	c.repo.opened = append(c.repo.opened, root)
-	return source.Checkout(files, c.repo.top, c.Rendering.Ignored), nil
+	return c.Rendering.Staged.Over(source.Checkout(files, c.repo.top, c.Rendering.Ignored), c.repo.top), nil
 }

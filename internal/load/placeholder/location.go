@@ -35,6 +35,17 @@ type relocation struct {
 	evidence result.Ref   // a resource in the new namespace, or one that refers to it
 }
 
+// GuessesNamespace reports whether a resource is in namespace default only because nothing specifies its namespace.
+func GuessesNamespace(files *load.Result) bool {
+	return slices.ContainsFunc(files.Objects, func(o load.Object) bool {
+		if meta, hasMetadata := o.Obj.(metav1.Object); !hasMetadata || meta.GetNamespace() != metav1.NamespaceDefault {
+			return false
+		}
+		_, isGuess := unitOf(files, o)
+		return isGuess && keyOf(o.Obj).Kind != "ConfigMap"
+	})
+}
+
 // unitOf returns the unit of an object if nothing in the input determines the object's namespace.
 func unitOf(files *load.Result, o load.Object) (unit, bool) {
 	namespace, declared := keyOf(o.Obj).Namespace, false

@@ -23,7 +23,7 @@ type Comparison struct {
 	// UncheckedEnvironments returns the inputs of the environments that are new, or that --environment omits. It is nil with -f or -k.
 	UncheckedEnvironments func() []Options
 	// HeadEnvironments returns the inputs of all environments in the head's settings. It is nil with -f or -k.
-	HeadEnvironments func() []Options
+	HeadEnvironments func() map[string]Options
 	// Exemptions returns those of all environments. It is nil if the command line selects the input.
 	Exemptions func() []Exemption
 	// KeepsMoves keeps the removed resources that might be deployed from a source that cannot be read, with a blocking gap.

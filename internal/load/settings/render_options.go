@@ -41,10 +41,12 @@ func (f File) RenderOptions(environment string) (render.Options, error) {
 	return RenderOptionsOf(&v.Sides.Options.Options), nil
 }
 
-func (p *Plan) headEnvironments() (inputs []render.Options) {
+// Inputs returns the options that render each environment of the head's settings, even if the plan does not check it.
+func (p *Plan) Inputs() map[string]render.Options {
+	inputs := map[string]render.Options{}
 	for _, name := range p.files.Head.WithInput(false) {
 		if options, err := p.files.Head.RenderOptions(name); err == nil { // the environment's own check reports the error
-			inputs = append(inputs, options)
+			inputs[name] = options
 		}
 	}
 	return inputs
