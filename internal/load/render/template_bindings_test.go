@@ -9,6 +9,7 @@ import (
 var portFiles = map[string]string{
 	"vars.yaml":       "app: {port: 80}\r\ndb: {port: 5432}\r\n",
 	"values.json":     `{"prod": {"app": {"port": 80}}}`,
+	"env.json":        `{"\u0061pp": {"port": 80}}`,
 	"group_vars/all":  "app:\n  port: 80\nkey: !vault abc\n",
 	"play.yml":        "- app: {port: 1}\n  vars: {app: {port: 80}}",
 	"prod.toml":       "[db]\nport = 5432\n[app]\nport = 80 # HTTP\n",
