@@ -78,7 +78,9 @@ func TestReplacedAddresses(t *testing.T) {
 }
 
 func TestMonitoringPaths(t *testing.T) {
-	opens := func(path string) string { return policy("cart", "ALLOW", fromWeb+", {to: [{operation: {paths: ['"+path+"']}}]}") }
+	opens := func(path string) string {
+		return policy("cart", "ALLOW", fromWeb+", {to: [{operation: {paths: ['"+path+"']}}]}")
+	}
 	health, api := opens("/healthz"), ordersWith("CART_URL", "http://cart")
 	granted := edited(health, "{to:", "{from: [{source: {principals: [cluster.local/ns/shop/sa/orders]}}], to:")
 	edits := []edit{

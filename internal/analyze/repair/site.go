@@ -106,7 +106,7 @@ func (at *site) candidates() []step {
 		return steps
 	case at.need.Declaration != nil && at.need.Declaration.Ambiguous:
 		return at.refuse("a shared ConfigMap does not show which of these requests the applications send")
-	case at.need.NewDestination:
+	case at.need.NewDestination != "":
 		return nil // the requests are not meant for this server
 	case at.isDenied():
 		return at.allowClient()

@@ -64,7 +64,9 @@ func (c *comparison) assumeForStored(base, head *Mesh) {
 	before := c.restore(base, c.rest, nil, c.baseRead)
 	after := c.restore(head, below, removed, cmp.Or(c.headRead, c.overlaid))
 	for i, old := range before.Files.Releases {
-		isSame := func(r release.Release) bool { return r.Namespace == old.Namespace && r.Name == old.Name && r.Digest == old.Digest }
+		isSame := func(r release.Release) bool {
+			return r.Namespace == old.Namespace && r.Name == old.Name && r.Digest == old.Digest
+		}
 		if at := slices.IndexFunc(after.Files.Releases, isSame); at >= 0 && (c.rest == nil || c.Base == "") {
 			before.Files.Releases[i] = after.Files.Releases[at] // the snapshot lacks most of its values
 		}

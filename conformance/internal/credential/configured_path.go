@@ -1,0 +1,1 @@
+../../../internal/resource/credential/configured_path.go

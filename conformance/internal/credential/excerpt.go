@@ -1,0 +1,1 @@
+../../../internal/resource/credential/excerpt.go
