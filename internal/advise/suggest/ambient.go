@@ -29,8 +29,8 @@ func hasSidecars(proxies []result.Proxy) bool {
 	return slices.ContainsFunc(proxies, func(p result.Proxy) bool { return p.Kind == result.Sidecar })
 }
 
-// RunAmbient is like Run, and adds a verified migration to ambient mode. It also accepts a mesh that has no sidecars left.
-// The repository can be nil.
+// RunAmbient plans a verified migration to ambient mode, and compares its saving with that of Sidecars, which it does not propose.
+// It also accepts a mesh that has no sidecars left. The repository can be nil.
 func RunAmbient(ctx context.Context, snap *snapshot.Snapshot, o Options, repository *delivery.Repository) (*Report, error) {
 	r, err := allSidecars(ctx, snap, o)
 	if err != nil {
@@ -58,12 +58,16 @@ func RunAmbient(ctx context.Context, snap *snapshot.Snapshot, o Options, reposit
 	for i := range r.Ambient.Namespaces {
 		r.Ambient.Namespaces[i].SavedBySidecars = saved[r.Ambient.Namespaces[i].Name]
 	}
+	r.Proposals = []Proposal{}
+	r.Selected = Total{}
+	r.WatchQuery = ""
 	return r, nil
 }
 
-// allSidecars proposes every Sidecar, as the alternative to ambient mode.
+// allSidecars measures every Sidecar, as the alternative to ambient mode.
 func allSidecars(ctx context.Context, snap *snapshot.Snapshot, o Options) (*Report, error) {
 	if hasSidecars(audit.Proxies(snap, audit.Selection{Namespace: o.Namespace})) {
+		o.SidecarsOnly, o.onlyMeasures = true, true
 		return Run(ctx, snap, o)
 	}
 	current, err := audit.Compute(snap, o.auditOptions())
