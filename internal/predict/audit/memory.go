@@ -41,6 +41,7 @@ func (l *memoryLedger) add(s *xds.ScopeResult, first int) memoryRates {
 		}
 		counts := proxymem.CountProxy(&g.Resources)
 		counts.Add(&shared)
+		counts[proxymem.ListenerKB] += float64(g.ListenerGrowth) / 1024
 		estimates := make([]result.ProxyMemory, len(g.Members))
 		for j, p := range g.Members {
 			settings := l.resolver.Settings(p)
