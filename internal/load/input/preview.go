@@ -41,7 +41,7 @@ func (c *comparison) preview(ctx context.Context) (base, head *Mesh, err error) 
 	}
 	if overrides := c.forBase.On(layers[0].overrides()); c.On != "" {
 		c.placeAsDeployed(base.Snapshot, files)
-		checkOverlay(files, files, overrides, base.Snapshot)
+		c.checkOverlay(files, files, overrides, base.Snapshot)
 		base = c.lay(base, c.baseRead, overlay.Options{Overrides: overrides, Delete: prunedSince(layers[0], files)})
 	}
 	gone, err := c.deletions(base.Snapshot, nothing.files)
