@@ -2,6 +2,7 @@ package credential
 
 import (
 	"encoding/json"
+	"regexp"
 	"strings"
 )
 
@@ -29,5 +30,10 @@ func (m *Masker) IsInExcerpt(excerpt string) bool {
 			}
 		}
 	}
+	excerpt = keyField.ReplaceAllString(excerpt, "$1")
 	return m.document(m.urls(excerpt, true), certain) != excerpt
 }
+
+// keyField matches a field named key, outside a comment. In a condition or a selector, its value is only a name.
+// Remember finds the credentials in the others.
+var keyField = regexp.MustCompile(`(?m)^([^#\n]*[\s{,"])key"?:`)
