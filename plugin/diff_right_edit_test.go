@@ -8,8 +8,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
-// expectReport checks the exit code of a command, and that its output has some texts and lacks those that start with "!".
-func expectReport(t *testing.T, args string, status int, texts ...string) {
+// expectOutput checks the exit code of a command, and that its output has some texts and lacks those that start with "!".
+func expectOutput(t *testing.T, args string, status int, texts ...string) {
 	t.Helper()
 	got, stdout, stderr := run(t, strings.Fields(args)...)
 	output := strings.Join(strings.Fields(stdout+stderr), " ")
@@ -44,8 +44,8 @@ func TestWiderMutualTLSForMissingPods(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Chdir(repository{"a.yaml": mesh + c.base, "b.yaml": mesh + c.head}.write(t, t.TempDir()))
-			expectReport(t, "diff a.yaml b.yaml --fail-on lost,unreachable", c.status)
-			expectReport(t, "diff a.yaml b.yaml --fail-on admitted", noVerdict)
+			expectOutput(t, "diff a.yaml b.yaml --fail-on lost,unreachable", c.status)
+			expectOutput(t, "diff a.yaml b.yaml --fail-on admitted", noVerdict)
 		})
 	}
 }
@@ -59,8 +59,8 @@ func TestRequestFallsThroughToAnotherService(t *testing.T) {
 	retired := storefront["edge.yaml"] + storefront["shop.yaml"] + readOnly("web") + storefront["route.yaml"]
 	base := replacedOnce(t, retired, "http: [", toCart) + storefront["cart.yaml"]
 	t.Chdir(repository{"base.yaml": base, "retired.yaml": retired, "narrower.yaml": base + readOnly("cart")}.write(t, t.TempDir()))
-	expectReport(t, "diff base.yaml retired.yaml --fail-on lost", breaks, "to web.shop, which denies it, instead of cart.shop", "!apply the patch")
-	expectReport(t, "diff base.yaml narrower.yaml --fail-on lost", breaks, "shop/read-cart", "!instead of")
+	expectOutput(t, "diff base.yaml retired.yaml --fail-on lost", breaks, "to web.shop, which denies it, instead of cart.shop", "!apply the patch")
+	expectOutput(t, "diff base.yaml narrower.yaml --fail-on lost", breaks, "shop/read-cart", "!instead of")
 }
 
 func TestOutsideFileMustDefineTheMissingService(t *testing.T) {
@@ -73,11 +73,11 @@ func TestOutsideFileMustDefineTheMissingService(t *testing.T) {
 	}
 	for _, other := range []string{"shop/metrics", "other/web"} {
 		commitAll(t, base, base.with(repository{"deploy/service.yaml": service("shop/site"), "extras/service.yaml": service(other)}))
-		expectReport(t, jobCheck, breaks, "!add extras")
+		expectOutput(t, jobCheck, breaks, "!add extras")
 	}
 	route := publicRoute("shop/blog", "blog.example.com", "blog")
 	commitAll(t, base, base.with(repository{"deploy/blog.yaml": route, "extras/service.yaml": service("shop/blog")}))
-	expectReport(t, jobCheck+" --fail-on unreachable", breaks, "add extras")
+	expectOutput(t, jobCheck+" --fail-on unreachable", breaks, "add extras")
 }
 
 func TestBothSidesAreUpgrades(t *testing.T) {
@@ -87,9 +87,9 @@ func TestBothSidesAreUpgrades(t *testing.T) {
 		".mesh-audit.yaml": "environments: {prod: {filename: [.], recursive: true, releases: [{name: cart, namespace: shop, chart: ./chart}]}}",
 	})
 	commitAll(t, base, base.edited(t, "chart/Chart.yaml", "1.0.0", "1.0.1"))
-	expectReport(t, jobCheck+" --fail-on lost,istiod>1%", passes, "!added", "!is not a manifest")
+	expectOutput(t, jobCheck+" --fail-on lost,istiod>1%", passes, "!added", "!is not a manifest")
 	commitAll(t, base, base.with(repository{"chart/templates/deny.yaml": onUpgrade(meshtest.Object("AuthorizationPolicy", "shop/deny"))}))
-	expectReport(t, jobCheck+" --fail-on lost", breaks, "shop/deny")
+	expectOutput(t, jobCheck+" --fail-on lost", breaks, "shop/deny")
 }
 
 func TestConflictIsAcceptedOnlyIfResolved(t *testing.T) {
@@ -102,13 +102,13 @@ func TestConflictIsAcceptedOnlyIfResolved(t *testing.T) {
 	}
 	head := base.with(repository{"overlays/small/kustomization.yaml": fmt.Sprintf(overlay, 2)})
 	commitAll(t, base, head)
-	expectReport(t, jobCheck+" --accept Reviewed", noVerdict)
-	expectReport(t, jobCheck, noVerdict, "!--accept")
+	expectOutput(t, jobCheck+" --accept Reviewed", noVerdict)
+	expectOutput(t, jobCheck, noVerdict, "!--accept")
 
 	commitAll(t, base, head.with(repository{".mesh-audit.yaml": settings + "    exclude: [overlays/small]\n"}))
-	expectReport(t, jobCheck, noVerdict, "The new settings resolve this conflict")
-	expectReport(t, jobCheck+" --accept Reviewed", passes)
-	expectReport(t, jobCheck, passes)
+	expectOutput(t, jobCheck, noVerdict, "The new settings resolve this conflict")
+	expectOutput(t, jobCheck+" --accept Reviewed", passes)
+	expectOutput(t, jobCheck, passes)
 }
 
 // kubectl applies nothing from an invalid document.
@@ -123,11 +123,11 @@ func TestUnreadResourceCausesNoClaim(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dirs := base.write(t, t.TempDir()) + " " + head.write(t, t.TempDir())
 			for _, format := range []string{"text", "markdown", "html"} {
-				expectReport(t, "diff "+dirs+" --fail-on lost -o "+format, noVerdict, name+".yaml", "!is opened", "!now allowed", "!404")
+				expectOutput(t, "diff "+dirs+" --fail-on lost -o "+format, noVerdict, name+".yaml", "!is opened", "!now allowed", "!404")
 			}
 		})
 	}
-	expectReport(t, "diff "+base.write(t, t.TempDir())+" "+base.with(repository{"policy.yaml": ""}).write(t, t.TempDir())+" --fail-on lost",
+	expectOutput(t, "diff "+base.write(t, t.TempDir())+" "+base.with(repository{"policy.yaml": ""}).write(t, t.TempDir())+" --fail-on lost",
 		passes, "is opened")
 }
 
@@ -144,9 +144,9 @@ func TestOpenedAccessBehindSidecar(t *testing.T) {
 		"base.yaml": with(teller, "./*"), "granted.yaml": with(both, "./*"),
 		"imported.yaml": with(teller, "./*, bank/*"), "both.yaml": with(both, "./*, bank/*"),
 	}.write(t, t.TempDir()))
-	expectReport(t, "diff base.yaml granted.yaml --fail-on admitted", breaks, "front/blog", "AuthorizationPolicy bank/vault")
-	expectReport(t, "diff base.yaml both.yaml --fail-on admitted", breaks, "front/blog")
-	expectReport(t, "diff base.yaml both.yaml --fail-on lost,unreachable", passes, "is opened")
-	expectReport(t, "diff base.yaml imported.yaml --fail-on admitted", passes)
-	expectReport(t, "diff granted.yaml base.yaml --fail-on lost,unreachable,admitted", passes)
+	expectOutput(t, "diff base.yaml granted.yaml --fail-on admitted", breaks, "front/blog", "AuthorizationPolicy bank/vault")
+	expectOutput(t, "diff base.yaml both.yaml --fail-on admitted", breaks, "front/blog")
+	expectOutput(t, "diff base.yaml both.yaml --fail-on lost,unreachable", passes, "is opened")
+	expectOutput(t, "diff base.yaml imported.yaml --fail-on admitted", passes)
+	expectOutput(t, "diff granted.yaml base.yaml --fail-on lost,unreachable,admitted", passes)
 }

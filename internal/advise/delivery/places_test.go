@@ -128,7 +128,7 @@ func TestEqualEditsShareAPatch(t *testing.T) {
 	} {
 		u := command{}.run(t, step.changes...)
 		text, err := os.ReadFile("prod/kustomization.yaml")
-		if err != nil || len(u.Places) != len(step.changes) || strings.Count(string(text), "- patch:") != step.patches {
+		if err != nil || len(u.Places) != len(step.changes) || strings.Count(string(text), "- target:") != step.patches {
 			t.Fatalf("%v, %+v:\n%s", err, u.Refusals, text)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 func TestWorstEnvironmentLeads(t *testing.T) {
 	reports := []*result.Diff{
 		{Environment: "unchanged", Result: result.GatePassed, Unchanged: true}, {Environment: "changed", Result: result.GatePassed},
-		unreadReport("unread", os.ErrNotExist), {Environment: "broken", Result: result.GateFailed},
+		{Environment: "unread", Result: result.GateIncomplete}, {Environment: "broken", Result: result.GateFailed},
 	}
 	for i, worst := range reports {
 		if d := worstFirst(reports[:i+1]); d.Environment != worst.Environment || len(d.OtherEnvironments) != i {

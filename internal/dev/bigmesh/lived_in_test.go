@@ -29,7 +29,12 @@ func TestLivedInProxiesDiffer(t *testing.T) {
 		if len(nodeListeners) != shape.Nodes {
 			t.Fatalf("scope %s has %d listeners for node-exporter, want one for each of %d nodes", s.ID, len(nodeListeners), shape.Nodes)
 		}
-		sizes[nodeListeners[0].Bytes] = true
+		group := &c.Audit.Groups[slices.IndexFunc(c.Audit.Groups, func(g result.Group) bool { return g.Scope == s.ID })]
+		for _, l := range c.Audit.Resolve(group).LDS {
+			if l.Name == nodeListeners[0].Name {
+				sizes[l.Bytes] = true
+			}
+		}
 		if len(c.TurnedAwayIn(s.ID)) == 0 {
 			t.Errorf("scope %s has no conflict between the kubelet Services", s.ID)
 		}

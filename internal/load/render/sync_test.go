@@ -30,7 +30,7 @@ func TestChangesThatControllersTreatSpecially(t *testing.T) {
 		blocks, reports  string
 		has, doesNotHave string // resource names
 	}{
-		"unrelated":             {edits: []edit{other}, doesNotHave: "upgraded"},
+		"unrelated":             {edits: []edit{other}, has: "upgraded"},
 		"chart":                 {edits: []edit{chart}, reports: "raise the version in chart/Chart.yaml"},
 		"chart and more":        {edits: []edit{chart, other}, blocks: "raise the version"},
 		"chart and an image":    {edits: []edit{chart, {"flux/pods.yaml", "web:1", "web:2"}}, reports: "raise the version"},
@@ -56,7 +56,7 @@ func TestChangesThatControllersTreatSpecially(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			tree, _ := readRepository(t, "testdata/changes/sync.txtar")
 			run := func(base *render.Summary) *render.Result {
-				o := wholeRepository(tree, render.Settings{Pool: pool, Base: base})
+				o := wholeRepository(tree, render.Settings{Pool: pool, Base: base, HasHead: base == nil})
 				o.Analyzed = func(group, _ string) bool { return group == "" || group == "apps" || group == "security.istio.io" }
 				out, err := render.Run(t.Context(), o)
 				if err != nil {

@@ -26,6 +26,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/complete"
 	"github.com/mesh-audit/mesh-audit/internal/load/demo"
 	"github.com/mesh-audit/mesh-audit/internal/load/saved"
+	"github.com/mesh-audit/mesh-audit/internal/resource/release"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
@@ -131,6 +132,12 @@ func (f *filler) fill(v reflect.Value, path string) {
 	case *snapshot.Address: // only the names of services are saved
 		*at = snapshot.Address{Host: fmt.Sprint("db", f.n, ".data.svc"), Scheme: "tcp", Port: 5432, Place: "env", Weak: true}
 		at.URLScheme, at.Monitors, at.Setting = "postgres", true, int(f.n)
+		return
+	case *release.Release: // only the values that name its Services and routes are saved
+		f.fill(reflect.ValueOf(&at.Object).Elem(), path+".Object")
+		at.Name, at.Namespace, at.Chart, at.Rendered, at.OmitsRoutes = "web", "shop", fmt.Sprint("chart", f.n), true, true
+		routes := []any{map[string]any{"gateways": []any{"*"}, "host": "shop.example.com"}}
+		at.Values = map[string]any{"fullnameOverride": "long", "nameOverride": "short", "routes": routes}
 		return
 	case *corev1.Taint:
 		at.Key = fmt.Sprint("key", f.n)

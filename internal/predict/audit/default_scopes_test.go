@@ -67,6 +67,7 @@ func checkDefaultScopes(t *testing.T, c *audit.Computation, withCosts bool) {
 			t.Fatalf("services of %s (-alone +derived):\n%s", p.Namespace, diff)
 		}
 		builder := xds.New(view, scoper, recorder)
+		builder.MeasureFor(view.Proxies[slices.IndexFunc(view.Proxies, func(p *model.Proxy) bool { return p.Kind == model.SidecarProxy })])
 		builder.DigestContents()
 		builder.RetainMessages()
 		if withCosts {

@@ -27,7 +27,8 @@ func TestExcerptHasTheResourcesOfTheWholePrediction(t *testing.T) {
 			t.Fatal(err)
 		}
 		proxy := &whole.Proxies[slices.IndexFunc(whole.Proxies, func(p result.Proxy) bool { return p.Namespace == "red" })]
-		shared := whole.ScopeByID(whole.GroupByID(proxy.Group).Scope).Resources
+		group := whole.GroupByID(proxy.Group)
+		shared := whole.ScopeByID(group.Scope).Resources
 		selected := audit.Selection{Namespace: proxy.Namespace}
 		omitted := 0
 		for _, xdsType := range []string{"lds", "rds", "cds", "eds"} {
@@ -36,9 +37,10 @@ func TestExcerptHasTheResourcesOfTheWholePrediction(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				resources := excerpt.Find(proxy.Namespace, proxy.Name).Shared
+				found := excerpt.Find(proxy.Namespace, proxy.Name)
+				resources := found.Shared
 				got := xdslist.Find(*resources.Of(xdsType), want.Name)
-				if got == nil || got.Bytes != want.Bytes || got.Digest != want.Digest {
+				if got == nil || ownBytes(got, found.Resized) != ownBytes(want, group.Resized) || got.Digest != want.Digest {
 					t.Errorf("%s: %s %s is %+v, want %+v", name, xdsType, want.Name, got, want)
 				}
 				omitted += len(shared.RDS) - len(resources.RDS)
@@ -48,4 +50,11 @@ func TestExcerptHasTheResourcesOfTheWholePrediction(t *testing.T) {
 			t.Errorf("%s: every excerpt has all route configurations", name)
 		}
 	}
+}
+
+func ownBytes(r *result.Resource, resized result.Lists[result.Resized]) int64 {
+	if i := slices.IndexFunc(resized.LDS, func(own result.Resized) bool { return own.Name == r.Name }); i >= 0 {
+		return resized.LDS[i].Bytes
+	}
+	return r.Bytes
 }

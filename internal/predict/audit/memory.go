@@ -41,7 +41,11 @@ func (l *memoryLedger) add(s *xds.ScopeResult, first int) memoryRates {
 		}
 		counts := proxymem.CountProxy(&g.Resources)
 		counts.Add(&shared)
-		counts[proxymem.ListenerKB] += float64(g.ListenerGrowth) / 1024
+		listedBytes := l.counter.List("lds", s.Resources.LDS).Bytes // those of another proxy
+		for _, own := range g.Resources.LDS {
+			listedBytes += own.Bytes
+		}
+		counts[proxymem.ListenerKB] += float64(g.Bytes.LDS-listedBytes) / 1024
 		estimates := make([]result.ProxyMemory, len(g.Members))
 		for j, p := range g.Members {
 			settings := l.resolver.Settings(p)

@@ -84,8 +84,9 @@ func (m *markedFiles) markKustomization(key string) bool {
 		if m.dirs[file] {
 			continue
 		}
-		marked, ok := withMarker(m.files[file], m.newMarker(file))
-		if !ok || m.files[file] == nil {
+		text, exists := m.files[file]
+		marked, ok := withMarker(text, m.newMarker(file))
+		if !ok || !exists {
 			return false
 		}
 		k.Resources[i] += markerKey
