@@ -13,7 +13,7 @@ var cookieOfFormat19 = regexp.MustCompile(`(?:([\w.-]+)=)?([^;]+)`)
 
 func (m *Masker) cookiesOfFormat19(text string) string {
 	return replaceGroups(cookieOfFormat19, text, func(groups []string) string {
-		own := m.adjust(groups[1], levelOf(groups[1]))
+		own := m.adjust(groups[1], groups[2], levelOf(groups[1]))
 		if own == unnamed || own == cookies {
 			own = possible
 		}

@@ -144,7 +144,7 @@ func maskSent(name, value string, l level) string {
 		return value
 	}
 	m := Masker{purpose: selects}
-	return m.paths(m.value(value, m.adjust(name, l)))
+	return m.paths(m.value(value, m.adjust(name, value, l)))
 }
 
 // MaskAttribute is like MaskHeader, for the key of a policy's condition, such as request.headers[x-api-key].

@@ -146,6 +146,17 @@ var (
 // isContentHash recognizes a hash in a content security policy.
 func isContentHash(word string) bool { return contentHash.MatchString(word) }
 
+// hasLongHash is false for a label with a short generated suffix, such as preview-dx7k2m9.
+func hasLongHash(value string) bool {
+	length := 0
+	for _, hash := range hashPattern.FindAllString(strings.ReplaceAll(value, "_", "-"), -1) {
+		if strings.ContainsFunc(hash, unicode.IsDigit) {
+			length += len(hash)
+		}
+	}
+	return length >= minRandom
+}
+
 func withoutHashes(word string) string {
 	if hexadecimalKey.MatchString(word) {
 		return word

@@ -34,18 +34,21 @@ var (
 	proofWords = strings.Fields(`auth authn authentication signature sig hmac jwt bearer verify sid`)
 )
 
-// adjust returns the level of the current value, given that of its name.
-func (m *Masker) adjust(name string, l level) level {
-	return m.requireIdentity(name, m.applyPurpose(name, l))
+// adjust returns the level of a value, given that of its name.
+func (m *Masker) adjust(name, value string, l level) level {
+	return m.requireIdentity(name, value, m.applyPurpose(name, l))
 }
 
 // requireIdentity leaves a UUID or hash readable only if its name says what it identifies.
 // Under any other name, it can be the secret with which a CDN proves itself to a route.
-func (m *Masker) requireIdentity(name string, l level) level {
+func (m *Masker) requireIdentity(name, value string, l level) level {
 	const sinceFormat = 21
 	isSetting := name == "" && m.purpose != selects
 	isEarlier := m.Format != 0 && m.Format < sinceFormat
-	if l != described || isSetting || isEarlier || identityName.MatchString(strings.Join(wordsOf(name), " ")) {
+	if l != described || isSetting || isEarlier || !hasLongHash(value) {
+		return l
+	}
+	if identityName.MatchString(strings.Join(wordsOf(name), " ")) {
 		return l
 	}
 	return unnamed

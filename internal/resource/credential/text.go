@@ -56,7 +56,7 @@ func (m *Masker) document(text string, afterColon level) string {
 	return replaceGroups(bareAssignment, m.query(text), func(groups []string) string {
 		l := levelOf(groups[1])
 		if l == possible {
-			l = m.adjust(groups[1], l)
+			l = m.adjust(groups[1], groups[3], l)
 		}
 		if groups[2] != "=" {
 			l = min(l, afterColon)

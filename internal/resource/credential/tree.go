@@ -261,7 +261,7 @@ func (m *Masker) leaf(text string, at place) string {
 	if at.name == "" || at.purpose == grants && at.denies || m.isFormat19() {
 		m.purpose = carries
 	}
-	at.level = m.adjust(at.name, at.level)
+	at.level = m.adjust(at.name, text, at.level)
 	isSetting := at.name == "" && !at.isOpaque
 	switch {
 	case at.kind == Regex:

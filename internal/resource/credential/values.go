@@ -79,7 +79,7 @@ func (m *Masker) cookie(groups []string) string {
 	}
 	own = m.applyPurpose(groups[1], own)
 	if own != unnamed || m.purpose == selects || isCookieLabel(groups[1], groups[2]) {
-		return m.value(groups[2], m.requireIdentity(groups[1], own))
+		return m.value(groups[2], m.requireIdentity(groups[1], groups[2], own))
 	}
 	if isPassphrase(groups[2]) {
 		return m.mask(groups[2])
@@ -199,7 +199,7 @@ func (m *Masker) query(text string) string {
 		return text
 	}
 	return replaceGroups(queryPattern, text, func(groups []string) string {
-		masked := m.value(groups[2], m.adjust(groups[1], levelOf(groups[1])))
+		masked := m.value(groups[2], m.adjust(groups[1], groups[2], levelOf(groups[1])))
 		m.uses.add(groups[1], Pattern{Kind: Exact, Text: masked})
 		return masked
 	})

@@ -55,7 +55,9 @@ func TestBytesForEqualsBuildingAnew(t *testing.T) {
 							t.Errorf("%s/%s: %s has %d bytes, built anew %d", p.Namespace, p.Name, l.Name, got, want)
 						}
 					}
-					for _, l := range s.Outbound(sc, other) {
+					measured := s.anew()
+					measured.MeasureFor(other)
+					for _, l := range measured.Outbound(sc, p) {
 						if diff := gocmp.Diff(anew[l.Name].Resource, l.Resource); diff != "" {
 							t.Errorf("%s/%s: %s: %s", p.Namespace, p.Name, l.Name, diff)
 						}
