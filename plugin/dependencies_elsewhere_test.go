@@ -79,7 +79,7 @@ func TestAnyPodTemplateIsAClient(t *testing.T) {
 			"new workload":       {onlyWeb, worker(stock) + onlyWeb, 1, "shop/worker names stock.data in its env"},
 			"access removed":     {worker(stock) + both, worker(stock) + onlyWeb, 1, "shop/worker names stock.data in its env"},
 			"account renamed":    {worker(stock) + both, strings.Replace(worker(stock), "Name: worker", "Name: jobs", 1) + both, 1, "shop/worker"},
-			"external host":      {worker(""), worker(withEnv("URL", "https://api.pay.io")), 1, "hosts: [api.pay.io]"},
+			"external host":      {worker(""), worker(withEnv("URL", "https://api.pay.io")), 1, "+  hosts:\n+  - api.pay.io\n"},
 		} {
 			t.Run(kind+"/"+name, func(t *testing.T) {
 				status, output := diffManifests(t, registryOnlyMesh+c.before, registryOnlyMesh+c.after, "--fail-on", "unreachable")

@@ -54,7 +54,7 @@ func TestAdviceNamesTheResourceToEdit(t *testing.T) {
 	granted := customResource("gateway.networking.k8s.io/v1beta1", "ReferenceGrant", "data/shop",
 		"from: [{group: gateway.networking.k8s.io, kind: HTTPRoute, namespace: shop}], to: [{group: '', kind: Service}]")
 	const unlabeled = "---\napiVersion: v1\nkind: Namespace\nmetadata: {name: crm}\n"
-	const grant = "--- apiVersion: gateway.networking.k8s.io/v1beta1 kind: ReferenceGrant metadata: {name: shop-stock, namespace: data}"
+	const grant = "+apiVersion: gateway.networking.k8s.io/v1beta1 +kind: ReferenceGrant +metadata: {name: shop-stock, namespace: data}"
 	const blamesRollout = "Cause: Rollout shop/worker changed: spec.template.spec.serviceAccountName: worker -> jobs"
 	location := regexp.MustCompile(` \(\S+:\d+\)`)
 	for name, c := range map[string]struct{ before, after, want string }{
@@ -64,7 +64,7 @@ func TestAdviceNamesTheResourceToEdit(t *testing.T) {
 		"dangling alias":  {alias, alias + calling("http://alias.data"), "detail: Service data/alias spec.externalName"},
 		"no injection": {strict, strict + unlabeled + strings.Replace(worker, "shop", "crm", 1),
 			"detail: Namespace crm"},
-		"default deny":     {denyAll, denyAll + worker, "kind: AuthorizationPolicy metadata: {name: worker-to-stock-80,"},
+		"default deny":     {denyAll, denyAll + worker, "+kind: AuthorizationPolicy +metadata: {name: worker-to-stock-80,"},
 		"new default deny": {"", denyAll, "Next: Correct or remove AuthorizationPolicy data/deny-all."},
 		"own policy": {denyAll + allows("shop/web"), denyAll + allows("shop/web") + worker,
 			"Next: To keep the change, apply the patch, which edits AuthorizationPolicy data/stock."},

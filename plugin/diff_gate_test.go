@@ -35,7 +35,7 @@ func TestDiffGateNeedsProof(t *testing.T) {
 		"too many states": {
 			v1, rewriting("/v2", "/v2") + services, "unsafe-order,never", plugin.ExitUnread, `after it checked 256 .*/cart have this outcome: 403`,
 		},
-		"invalid head": {valid, invalid, "lost", plugin.ExitUnread, `^INCOMPLETE: requests to a\.example\.com might fail`},
+		"invalid head": {valid, invalid, "lost", plugin.ExitUnread, `^INCOMPLETE: a manifest could not be read`},
 		// The cluster still runs the valid revision, so this repair removes a working route.
 		"repair of an invalid base":         {invalid, behind(toCart), "lost", plugin.ExitUnread, `set --base to the last valid revision`},
 		"repair against the valid revision": {valid, behind(toCart), "lost", plugin.ExitYes, `^BREAKING.*/hostname`},

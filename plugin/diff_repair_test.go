@@ -79,7 +79,7 @@ func TestRepairExportsRouteToItsGateway(t *testing.T) {
 	route := meshtest.Object("VirtualService", "shop/site", "hosts: [shop.example.com], gateways: [ops/public], exportTo: [.]",
 		"http: [{route: [{destination: {host: web}}]}]")
 	expectText(t, failedReport(t, gateway, gateway+route),
-		`The check passes with it. Add this to spec.exportTo of VirtualService shop/site: - ops`)
+		`edits VirtualService shop/site\. The check passes with it.* \+spec: .*exportTo: \[\., ops\]`)
 }
 
 func TestRepairRemovesRouteOfDeletedCanary(t *testing.T) {
@@ -89,7 +89,8 @@ func TestRepairRemovesRouteOfDeletedCanary(t *testing.T) {
 			"route: [{destination: {host: stock, subset: v2}}]}, {route: [{destination: {host: stock, subset: v1}}]}]") +
 		workerCalling("http://stock.data")
 	canary := meshtest.Workload{Name: "data/stock-v2"}.String()
-	expectText(t, failedReport(t, routes+canary, routes), `http: - route: \[\{destination: \{host: stock, subset: v1\}\}\] Proxy`)
+	expectText(t, failedReport(t, routes+canary, routes),
+		`\+spec: \{hosts: \[stock\], http: \[\{route: \[\{destination: \{host: stock, subset: v1\}\}\]\}\]\}`)
 	expectText(t, failedReport(t, routes+canary, routes+meshtest.Workload{Name: "data/stock-v3"}.String()), `!To keep`)
 }
 
@@ -111,7 +112,8 @@ func TestRepairKeepsDenialsOfRenamedAccount(t *testing.T) {
 	}
 	bySource := deny(ruleFor("worker", "paths: [/admin]"))
 	expectText(t, failedReport(t, bySource+worker, bySource+renamed),
-		`serviceAccounts of AuthorizationPolicy data/no-admin: - shop/jobs`, `serviceAccounts of AuthorizationPolicy data/stock: - shop/jobs`)
+		`\+spec: \{action: DENY, rules: \[\{from: \[\{source: \{serviceAccounts: \[shop/worker, shop/jobs\]`,
+		`\+spec: \{selector: [^+]*serviceAccounts: \[shop/worker, shop/jobs\]`)
 	byCondition := deny("{to: [{operation: {paths: [/admin]}}], when: [{key: source.principal, values: [cluster.local/ns/shop/sa/worker]}]}")
 	expectText(t, failedReport(t, byCondition+worker, byCondition+renamed), `would also open other access`, `!To keep`)
 }

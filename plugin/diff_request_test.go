@@ -37,6 +37,8 @@ func valuesOf(t *testing.T, setting string, flags ...string) settings.Values {
 	s := &e.Sides
 	s.Rendering.Downloads = nil
 	s.BaseInput.Rendering.Downloads = nil
+	s.Rendering.HeadEnvironments = nil
+	s.BaseInput.Rendering.HeadEnvironments = nil
 	s.Rendering.UncheckedEnvironments = nil
 	s.BaseInput.Rendering.UncheckedEnvironments = nil
 	if !reflect.DeepEqual(*s.BaseInput, s.Options.Options) {

@@ -123,7 +123,7 @@ func TestUnreadResourceCausesNoClaim(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dirs := base.write(t, t.TempDir()) + " " + head.write(t, t.TempDir())
 			for _, format := range []string{"text", "markdown", "html"} {
-				expectOutput(t, "diff "+dirs+" --fail-on lost -o "+format, noVerdict, name+".yaml", "!is opened", "!now allowed", "!404")
+				expectOutput(t, "diff "+dirs+" --fail-on lost -o "+format, noVerdict, name+".yaml", "!is opened", "!now allowed", "!404 NR")
 			}
 		})
 	}

@@ -122,7 +122,10 @@ func TestEarlyJobSeesTheBase(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			base, head := hookRepository(t, c.base, c.usesArgo), hookRepository(t, c.head, c.usesArgo)
-			outageMesh{T: t}.expect(c.status, "", "diff", base, head, "-R", "--fail-on", "lost,unreachable")
+			for _, checkout := range []string{base, head} { // only a checkout is an upgrade of another one
+				write(t, filepath.Join(checkout, ".mesh-audit.yaml"), "environments: {prod: {filename: [.], recursive: true}}")
+			}
+			outageMesh{T: t}.expect(c.status, "", "diff", base, head, "--fail-on", "lost,unreachable")
 		})
 	}
 }

@@ -212,7 +212,7 @@ func TestScalingFromZero(t *testing.T) {
 	}{
 		{"only scaled up", "0", "2", named, "", nil, 0, "2 proxies added"},
 		{"observed host omitted", "0", "2", "", sidecar, []string{"--traffic", observed}, 1, "Cause: Sidecar shop/worker added"},
-		{"named host omitted", "0", "2", named, sidecar, nil, 1, "- data/stock.data.svc.cluster.local"},
+		{"named host omitted", "0", "2", named, sidecar, nil, 1, "hosts: [./*, data/stock.data.svc.cluster.local]"},
 		{"named host denied", "0", "2", named, meshtest.Object("AuthorizationPolicy", "data/none", "action: DENY", "rules: [{}]"), nil, 1,
 			"used by shop/worker"},
 		{"unused host omitted", "0", "2", "", sidecar, nil, 0, "2 proxies added"},

@@ -97,7 +97,7 @@ func TestExclusionNeedsNoImport(t *testing.T) {
 	for hosts, want := range map[string]string{
 		"'*/*', '~billing/*'":        `Next: Remove or narrow the ~ exclusion in Sidecar store/default`,
 		"./*, tools/*, '~billing/*'": `Next: Remove or narrow the ~ exclusion in Sidecar store/default`,
-		"./*, tools/*, '~edge/*'":    `Next: To keep the change, .* Sidecar store/default.* billing/invoices`,
+		"./*, tools/*, '~edge/*'":    `Next: Import these hosts.* fix:`,
 	} {
 		sidecar := storeEdit{"Sidecar store/default", "egress: [{hosts: [" + hosts + "]}]"}
 		expectText(t, storeText(t, base, base.with(sidecar), "--fail-on", "lost"), `detail: Sidecar store/default`, want)

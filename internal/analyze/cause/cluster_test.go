@@ -29,9 +29,9 @@ func TestNoCluster(t *testing.T) {
 	checkCauses(t, lacking(v1Cluster), []row{
 		{"no rule", shop, "Service cart: no DestinationRule defines subset v1"},
 		{"other subset", shop + cartRule("subsets: [{name: v2}]"), "DestinationRule cart spec.subsets: no subset v1"},
-		{"private rule", shop + cartRule("subsets: [{name: v1}], exportTo: [.]"), "DestinationRule cart spec.host: not exported; Service cart"},
+		{"private rule", shop + cartRule("subsets: [{name: v1}], exportTo: [.]"), "Service cart; DestinationRule cart spec.host: not exported"},
 		{"rule private by default", shop + cartRule("subsets: [{name: v1}]") + meshtest.MeshConfig("defaultDestinationRuleExportTo: [.]"),
-			"DestinationRule cart spec.host; ConfigMap istio defaultDestinationRuleExportTo; Service cart"},
+			"Service cart; DestinationRule cart spec.host; ConfigMap istio defaultDestinationRuleExportTo"},
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 
 var policyFieldMisplaced = &Rule{
 	ID: "MA2035", Name: "policy-field-misplaced", Severity: result.SeverityWarning, Since: "0.1.0",
+	Needs: []string{},
 	Run: func(p *Pass) {
 		for _, policy := range withMisplacedFields(p.input()) {
 			if p.baseInput != nil && mayHaveDroppedFields(p.baseInput, p.input(), policy) {

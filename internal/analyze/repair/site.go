@@ -106,8 +106,8 @@ func (at *site) candidates() []step {
 		return steps
 	case at.need.Declaration != nil && at.need.Declaration.Ambiguous:
 		return at.refuse("a shared ConfigMap does not show which of these requests the applications send")
-	case at.need.NewDestination != "":
-		return nil // the requests are not meant for this server
+	case at.need.NewDestination != "" && !at.isNewlyRouted():
+		return nil // the requests fall through to a server that is not meant to get them
 	case at.isDenied():
 		return at.allowClient()
 	case at.end.Path.Outcome.Reason == dataplane.BlockedByNetworkPolicy:

@@ -44,6 +44,8 @@ func TestEveryPairOfStates(t *testing.T) {
 		c := &Check{name: name, state: rows[row].state, err: os.ErrNotExist}
 		if rows[row].result != "" {
 			c.Report, c.err = &result.Diff{Environment: name, Result: rows[row].result}, nil
+		} else {
+			c.decide()
 		}
 		return c
 	}

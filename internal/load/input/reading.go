@@ -208,7 +208,8 @@ func (c *comparison) checkNames() error {
 	lacksResources := func(r *reading) bool { return r.manifests() && c.isEmpty(r.files) }
 	foundNothing := namesFiles && lacksResources(base) && lacksResources(head)
 	if foundNothing && len(head.summary().IgnoredAdditions(base.summary())) == 0 { // their gaps explain why nothing was found
-		return fmt.Errorf("no mesh resources found in %s or %s", base.label, head.label)
+		labels := slices.DeleteFunc([]string{base.label, head.label}, func(label string) bool { return label == "" })
+		return fmt.Errorf("no mesh resources found in %s", strings.Join(labels, " or "))
 	}
 	return nil
 }
@@ -218,7 +219,8 @@ func (c *comparison) isEmpty(files *load.Result) bool {
 	if c.rest == nil || len(files.Ignored) == 0 || !nothingIn(files) {
 		return nothingIn(files)
 	}
-	return !c.rest.canMerge() && len(files.Rendering.Unanalyzed)+len(files.Rendering.ProviderResources) == 0
+	comparesRevisions := c.Base != ""
+	return comparesRevisions && !c.rest.canMerge() && len(files.Rendering.Unanalyzed)+len(files.Rendering.ProviderResources) == 0
 }
 
 // filesHavePlace refuses -f and -k where no side is a revision in which they

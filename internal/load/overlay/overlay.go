@@ -238,7 +238,7 @@ func (l *laying) input() *load.Result {
 			continue
 		}
 		if len(p.IPs) > 0 && slices.ContainsFunc(selectors[p.Namespace], func(s map[string]string) bool { return snapshot.Selects(s, p.Labels) }) {
-			add(p.Key(), load.Object{Obj: restorePod(p), Source: p.Source})
+			add(p.Key(), load.Object{Obj: restoreEndpoint(p), Source: p.Source})
 		}
 	}
 	return in

@@ -1,6 +1,7 @@
 package overlay
 
 import (
+	"slices"
 	"strings"
 
 	admissionv1 "k8s.io/api/admissionregistration/v1"
@@ -99,6 +100,17 @@ func restorePod(row *snapshot.Pod) *corev1.Pod {
 	for _, port := range row.Ports {
 		k := containerOf(p, port.Container)
 		k.Ports = append(k.Ports, corev1.ContainerPort{Name: port.Name, ContainerPort: int32(port.Port), Protocol: corev1.Protocol(port.Protocol)})
+	}
+	return p
+}
+
+// restoreEndpoint is like restorePod, and adds the port that injection declares, which a Service can target by name.
+func restoreEndpoint(row *snapshot.Pod) *corev1.Pod {
+	p := restorePod(row)
+	isMetrics := func(port snapshot.ContainerPort) bool { return port.Name == snapshot.EnvoyMetricsPortName }
+	if row.InjectedPort(snapshot.EnvoyMetricsPortName) != 0 && !slices.ContainsFunc(row.Ports, isMetrics) {
+		proxy := containerOf(p, "istio-proxy")
+		proxy.Ports = append(proxy.Ports, corev1.ContainerPort{Name: snapshot.EnvoyMetricsPortName, ContainerPort: snapshot.EnvoyMetricsPort})
 	}
 	return p
 }

@@ -56,12 +56,16 @@ func (a *OutsideAdvice) BackendStep(unassigned []UnusedFile, missingHosts []stri
 	return "If a new file outside the environments defines the missing Service, " + a.inclusionStep(files, "it")
 }
 
+// isRendered reports a file of a kustomization or chart, which can add a prefix or suffix, and replace the namespace.
+func (file UnusedFile) isRendered() bool {
+	return slices.ContainsFunc(file.inclusions, func(in inclusion) bool { return in.method != addManifests })
+}
+
 func (file UnusedFile) mayDefineService(host string) bool {
 	name, rest, _ := strings.Cut(host, ".")
 	namespace, _, _ := strings.Cut(rest, ".")
-	isRendered := slices.ContainsFunc(file.inclusions, func(in inclusion) bool { return in.method != addManifests })
 	return host != "" && slices.ContainsFunc(file.services, func(id source.ID) bool {
-		if isRendered || id.Name == "" { // a kustomization can add a prefix or suffix, and replace the namespace
+		if file.isRendered() || id.Name == "" {
 			return strings.Contains(name, id.Name)
 		}
 		return id.Name == name && (id.Namespace == "" || namespace == "" || id.Namespace == namespace)
@@ -71,10 +75,11 @@ func (file UnusedFile) mayDefineService(host string) bool {
 // MoveStep says how to check a removed resource that one of some unassigned files now has. It returns "" if none has it.
 func (a *OutsideAdvice) MoveStep(unassigned []UnusedFile, removed result.Ref) string {
 	kind, _, _ := strings.Cut(removed.Kind, ".")
-	isSame := func(doc document) bool {
-		return doc.form != asModifier && doc.id.Kind == kind && doc.id.Name == removed.Name
-	}
 	for _, file := range unassigned {
+		isSame := func(doc document) bool {
+			isElsewhere := !file.isRendered() && doc.id.Namespace != "" && doc.id.Namespace != removed.Namespace
+			return doc.form != asModifier && doc.id.Kind == kind && doc.id.Name == removed.Name && !isElsewhere
+		}
 		if len(file.inclusions) > 0 && file.outside != nil && slices.ContainsFunc(file.outside.added, isSame) {
 			return "If " + kind + " " + removed.Name + " has only moved to " + file.Name + ", " + a.inclusionStep(unassigned, "it")
 		}

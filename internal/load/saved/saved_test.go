@@ -89,7 +89,8 @@ func (f *filler) fill(v reflect.Value, path string) {
 	if slices.Contains(onlyForFiles, path) || path == "mesh.Diagnostics.Undeployed" { // only init and a comparison of files use them
 		return
 	}
-	if strings.HasSuffix(path, ".Gaps.Digest") || strings.HasSuffix(path, ".Gaps.Facts") { // only a comparison uses them
+	if strings.HasSuffix(path, ".Gaps.Digest") || strings.HasSuffix(path, ".Gaps.Facts") ||
+		strings.HasSuffix(path, ".Gaps.Unacceptable") { // only a comparison uses them
 		return
 	}
 	if strings.HasSuffix(path, ".Gaps.Topic") || strings.HasSuffix(path, ".Gaps.Message") { // they affect only the layout of a report

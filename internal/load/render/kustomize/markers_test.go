@@ -106,7 +106,7 @@ func TestMarkersEqualOriginAnnotations(t *testing.T) {
 		"annotations as data": {overlay: fmt.Sprintf(copyAnnotations, "made", "data")},
 		"replaced metadata":   {overlay: patchOf("patches", "{kind: Service, metadata: {name: web, $patch: replace}}")},
 		"replaced mapping":    {overlay: patchOf("patches", "{kind: Service, metadata: {name: web, annotations: {$patch: replace, c: d}}}")},
-		"null annotations":    {overlay: patchOf("patches", "{kind: Service, metadata: {name: web, annotations: null}}")},
+		"null annotations":    {overlay: patchOf("patches", "{kind: Service, metadata: {name: web, annotations: null}}"), usesMarkers: true},
 		"JSON metadata":       {overlay: patchOf("patches", "- {op: replace, path: /metadata, value: {name: web}}")},
 		"JSON annotations":    {overlay: patchOf("patchesJson6902", `[{"op": "add", "path": "/metadata/annotations", "value": {"c": "d"}}]`)},
 		"moved annotations":   {overlay: patchOf("patches", "- {op: move, from: /metadata/annotations, path: /spec/selector}")},
@@ -120,7 +120,7 @@ func TestMarkersEqualOriginAnnotations(t *testing.T) {
 		"no name":             {extra: service(" {}"), fails: true},
 		"failed patch":        {overlay: patchOf("patches", "- {op: test, path: /kind, value: Pod}"), fails: true},
 		"replaced resource": {
-			overlay: patchOf("patches", "{apiVersion: v1, kind: Service, metadata: {name: web}, $patch: replace}"),
+			overlay: patchOf("patches", "{apiVersion: v1, kind: Service, metadata: {name: web}, $patch: replace}"), usesMarkers: true,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
