@@ -71,6 +71,7 @@ func (pl *placer) ownersOf(t *task, neighbors, all []*object) []*object {
 	owner := cmp.Or(slices.Concat(
 		filter(neighbors, func(o *object) bool { return isWorkload(o.id) && o.id.Name == name }),
 		filter(neighbors, func(o *object) bool { return o.id.Kind == "Service" && o.id.Name == cmp.Or(name, t.Object.Name) }),
+		filter(neighbors, func(o *object) bool { return o.id.Name == name }), // a custom resource with a pod template
 		filter(neighbors, func(o *object) bool { return name == "" && (hasKind(o) || isWorkload(o.id)) }))...)
 	isFromSameChart := func(o *object) bool { return o.deployer.root.dir == owner.deployer.root.dir && hasKind(o) }
 	if owner != nil && pl.servesOtherReleases(owner.deployer) && slices.ContainsFunc(all, isFromSameChart) {
