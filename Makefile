@@ -183,7 +183,7 @@ page-test: build ## Test the HTML reports in Chromium
 	cd $(WEB) && npm test
 
 picture: build ## Save the README's picture from the demo's HTML report (needs Chromium)
-	cd $(WEB) && SCREENSHOTS=$(CURDIR)/docs npx tsx --test --test-name-pattern 'before-and-after picture' test/report.test.ts
+	cd $(WEB) && SCREENSHOTS=$(CURDIR)/docs node --test --test-name-pattern 'before-and-after picture' test/report.test.ts
 
 ##@ Real Istio and Kubernetes
 
@@ -243,7 +243,7 @@ gateway-conformance: build e2e-build ## Check predictions against the Gateway AP
 
 # The Istio version of conformance, conformance-full and conformance-record. The other targets use that of conformance/go.mod.
 ISTIO ?= 1.31
-# Each other version has a module file, which also names the Go toolchain that it needs.
+# Each other version has a module file.
 ISTIO_MOD := $(wildcard conformance/istio-$(ISTIO).mod)
 ifeq ($(ISTIO),1.31)
 JUDGE_BIN := bin
@@ -252,7 +252,7 @@ JUDGE_GO  := $(GO)
 else ifneq ($(ISTIO_MOD),)
 JUDGE_BIN := bin/$(ISTIO)
 JUDGE_CMD := $(addprefix ./cmd/,conform edits genmesh judge)
-JUDGE_GO  := GOTOOLCHAIN=$(shell sed -n 's/^toolchain //p' $(ISTIO_MOD)) GOFLAGS='$(GOFLAGS) -modfile=$(notdir $(ISTIO_MOD)) -tags=istio$(ISTIO)' $(GO)
+JUDGE_GO  := GOFLAGS='$(GOFLAGS) -modfile=$(notdir $(ISTIO_MOD)) -tags=istio$(ISTIO)' $(GO)
 else
 $(error ISTIO=$(ISTIO) needs conformance/istio-$(ISTIO).mod)
 endif

@@ -2,8 +2,6 @@ module github.com/mesh-audit/mesh-audit/conformance
 
 go 1.27.0
 
-toolchain go1.27.5
-
 require (
 	github.com/cncf/xds/go v0.0.0-20260202195803-dba9d589def2
 	github.com/envoyproxy/go-control-plane/envoy v1.40.0

@@ -16,10 +16,12 @@ jobs:
           fetch-depth: 0 # The linter and make compat compare with releases.
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache-dependency-path: "**/go.sum"
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: actions/setup-node@v6
+        with:
+          node-version: "26"
       - run: .ci/run
   platforms:
     strategy:
@@ -35,7 +37,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - run: go build -o bin/ ./cmd/kubectl-mesh_audit
       - run: go test -vet=off -v -run TestPlatforms ./internal/dev/platforms
@@ -47,7 +49,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache-dependency-path: "**/go.sum"
       - run: sudo apt-get update -q && sudo apt-get install -qy --no-install-recommends prometheus victoria-metrics
@@ -59,7 +61,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - run: make vuln
   vet:
@@ -69,7 +71,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache-dependency-path: "**/go.sum"
       - run: make vet

@@ -16,7 +16,7 @@ jobs:
           fetch-depth: 0 # The linter and make compat compare with releases.
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache-dependency-path: "**/go.sum"
       - uses: mamba-org/setup-micromamba@v2

@@ -3,8 +3,8 @@ package validation
 import (
 	"strings"
 
-	"github.com/google/cel-go/common"
-	"github.com/google/cel-go/parser"
+	"cel.dev/cel-go/common"
+	"cel.dev/cel-go/parser"
 )
 
 // celExpression checks only the syntax, like validateTelemetryFilter in Istio. A variable is substituted when the resource is deployed.

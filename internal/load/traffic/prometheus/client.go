@@ -113,7 +113,7 @@ func (c *Client) Close() {
 // query runs an instant query. If the response might lack series, partial is the server's reason.
 func (c *Client) query(ctx context.Context, query string, at time.Time) (series model.Vector, partial string, err error) {
 	call := c.exchange
-	value, warnings, err := promv1.NewAPI(&call).Query(ctx, query, at)
+	value, warnings, _, err := promv1.NewAPI(&call).Query(ctx, query, at)
 	if err != nil {
 		return nil, "", call.describe(err)
 	}

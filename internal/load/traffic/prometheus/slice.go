@@ -77,7 +77,7 @@ func (c *Client) acceptsShorter(ctx context.Context, age int, s slice) bool {
 func (c *Client) splitSeries(ctx context.Context, age int, s slice) []slice {
 	call, end := c.exchange, c.end(age, s)
 	for _, label := range s.splitLabels {
-		values, _, err := promv1.NewAPI(&call).LabelValues(ctx, label, s.metrics.selectors(s.selector), end.Add(-s.length), end)
+		values, _, _, err := promv1.NewAPI(&call).LabelValues(ctx, label, s.metrics.selectors(s.selector), end.Add(-s.length), end)
 		if err != nil {
 			return nil // some managed services do not list values for a selector
 		}

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { dirname } from "node:path";
 import { test } from "node:test";
 import type { Locator, Page } from "playwright-core";
-import { application, manifest, open, report, save, savedPicture, screenshot } from "./harness";
+import { application, manifest, open, report, save, savedPicture, screenshot } from "./harness.ts";
 
 const markup = "</script><img src=x>";
 

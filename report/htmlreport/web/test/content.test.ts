@@ -1,7 +1,7 @@
 // Checks that a page has what the text report has, and that a reader can get to it.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { application, manifest, open, report, save, screenshot } from "./harness";
+import { application, manifest, open, report, save, screenshot } from "./harness.ts";
 
 const deleteCart = ["diff", "--demo", "--delete", "svc/shop/cart", "--fail-on", "lost"];
 const withTraffic = ["scope", "--demo", "--traffic", "demo"];

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import axe from "axe-core";
 import type { Page } from "playwright-core";
-import { application, manifest, open, report, save, savedPicture, screenshot } from "./harness";
+import { application, manifest, open, report, save, savedPicture, screenshot } from "./harness.ts";
 
 const demos = {
   scope: { args: ["scope", "--demo"], verdict: /^27 proxies receive/, charts: 2 },

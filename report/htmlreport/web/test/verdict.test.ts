@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { dirname } from "node:path";
 import { test } from "node:test";
-import { application, manifest, open, report, save, screenshot } from "./harness";
+import { application, manifest, open, report, save, screenshot } from "./harness.ts";
 
 const mesh = application("shop", "web") + application("shop", "cart") + application("data", "db");
 const entries = (n: number) =>
