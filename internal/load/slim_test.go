@@ -28,7 +28,7 @@ func TestRunningPods(t *testing.T) {
 		func(v *metav1.MicroTime, c randfill.Continue) {
 			*v = metav1.NewMicroTime(time.Unix(c.Int63n(1<<31), 0))
 		},
-		func(v *metav1.FieldsV1, _ randfill.Continue) { v.Raw = []byte(`{"f:spec":{}}`) },
+		func(v *metav1.FieldsV1, _ randfill.Continue) { v.SetRawString(`{"f:spec":{}}`) },
 		func(p *corev1.ContainerPort, c randfill.Continue) {
 			c.FillNoCustom(p)
 			p.ContainerPort, p.Protocol = 1+c.Int31n(65535), corev1.ProtocolUDP
