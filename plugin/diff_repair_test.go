@@ -22,6 +22,10 @@ func failedReport(t *testing.T, before, after string) string {
 
 func workerCalling(url string) string { return workerKinds["Deployment"](withEnv("URL", url)) }
 
+func consoleCalling(url string) string {
+	return strings.ReplaceAll(workerCalling(url), "worker", "console")
+}
+
 func stockPolicy(rules ...string) string {
 	return meshtest.Object("AuthorizationPolicy", "data/stock", "selector: {matchLabels: {app: stock}}",
 		"rules: ["+strings.Join(rules, ", ")+"]")
@@ -41,12 +45,25 @@ func TestRepairCopiesSharedLimits(t *testing.T) {
 		"only a probe":           {stockPolicy(health), "", `operation: \{ports`},
 		"different limits":       {stockPolicy(reader, ruleFor("b", "methods: [PUT]")), "", `No repair .* have different limits`},
 		"the URL's path":         {stockPolicy(api), "/api/v1", `operation: \{paths: \[/api/\*\], ports`},
-		"another path":           {stockPolicy(api), "/reports", `No repair .* has a path that the other clients`},
+		"a template":             {stockPolicy(ruleFor("web", "paths: ['/api/{**}']")), "/api/v1/", `apply the patch.*paths /api/\{\*\*\}`},
+		"a suffix":               {stockPolicy(ruleFor("web", "paths: ['*/charge']")), "/api", `apply the patch.*paths \*/charge`},
+		"an API named live":      {stockPolicy(ruleFor("web", "paths: [/api/live/*]")), "", `operation: \{paths: \[/api/live/\*\], ports`},
+		"only a known caller's management API": {
+			stockPolicy(ruleFor("console", "paths: [/api/management/*]")) + consoleCalling("http://stock.data"), "",
+			`No repair .* allows only paths /api/management/\*`,
+		},
+		"another path": {stockPolicy(api), "/reports", `No repair .* has a path that the other clients`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			expectText(t, failedReport(t, c.policy, c.policy+workerCalling("http://stock.data"+c.path)), c.want)
 		})
 	}
+}
+
+func TestReportMasksThePathOfAURL(t *testing.T) {
+	policy := stockPolicy(ruleFor("web", "paths: [/api/*]"))
+	report := failedReport(t, policy, policy+workerCalling("http://stock.data/api/push/alerts"))
+	expectText(t, report, `dependency on stock.data cannot`, `GET http://stock.data/api/REDACTED/REDACTED`, `!alerts`)
 }
 
 func TestRepairIsNeverTooWide(t *testing.T) {
@@ -148,6 +165,26 @@ func TestRepairRestoresNoRetiredHost(t *testing.T) {
 	entry := meshtest.Object("ServiceEntry", "data/rates", "hosts: [rates.example.com], resolution: DNS",
 		"ports: [{number: 443, name: tls, protocol: TLS}]")
 	expectText(t, failedReport(t, entry, workerCalling("https://rates.example.com")), `the change itself removes`, `!To keep`)
+}
+
+func TestCapturedHostNamesTheServiceEntry(t *testing.T) {
+	entry := func(name, fields string) string {
+		return meshtest.Object("ServiceEntry", "shop/"+name, fields, "ports: [{number: 5432, name: tcp, protocol: TCP}]")
+	}
+	capturing := entry("old", "hosts: [old.example.com], resolution: DNS")
+	client := workerCalling("postgres://ledger.example.com:5432")
+	expectText(t, failedReport(t, capturing, capturing+client), `If ledger.example.com replaces the host of ServiceEntry shop/old`)
+
+	for name, advised := range map[string]string{
+		"replaced": entry("old", "hosts: [ledger.example.com], resolution: DNS"),
+		"separate": entry("old", "hosts: [old.example.com], resolution: NONE, addresses: [10.8.0.0/24]") +
+			entry("ledger", "hosts: [ledger.example.com], resolution: NONE, addresses: [10.9.0.0/24]"),
+	} {
+		status, output := diffManifests(t, registryOnlyMesh+advised, registryOnlyMesh+advised+client, "--fail-on", "unreachable")
+		if status != 0 {
+			t.Errorf("%s: exit status %d, want 0\n%s", name, status, output)
+		}
+	}
 }
 
 func TestRepairStatesReachOfRootSidecar(t *testing.T) {

@@ -108,17 +108,22 @@ func TestJobSeesItsSiblingHooks(t *testing.T) {
 func TestEarlyJobSeesTheBase(t *testing.T) {
 	entry := strings.Replace(hookEntry, "HOOK", "", 1)
 	early, preSync := asHelmHook(migrationJob, "pre-upgrade", "0"), asArgoHook(migrationJob, "PreSync", "0")
+	const searchURL = "env: [{name: SEARCH_URL, value: 'http://search'}, "
+	search, deployed := appWithService("shop/search"), early+databaseClient+entry
 	for name, c := range map[string]struct {
 		base, head string
 		usesArgo   bool
 		status     int
 	}{
-		"entry comes later":     {head: early + entry, status: breaks},
-		"entry exists":          {base: entry, head: early + entry},
-		"entry is being edited": {base: entry, head: early + strings.Replace(entry, "name: tcp", "name: tcp-db", 1)},
-		"later Job":             {head: asHelmHook(migrationJob, "post-upgrade", "0") + entry},
-		"PreSync":               {head: preSync + entry, usesArgo: true, status: breaks},
-		"PostSync":              {head: asArgoHook(migrationJob, "PostSync", "0") + entry, usesArgo: true},
+		"entry comes later":              {head: early + entry, status: breaks},
+		"entry exists":                   {base: entry, head: early + entry},
+		"entry is being edited":          {base: entry, head: early + strings.Replace(entry, "name: tcp", "name: tcp-db", 1)},
+		"all containers gain a variable": {base: deployed, head: strings.ReplaceAll(deployed, "env: [", searchURL) + search},
+		"only the Job gains it":          {base: deployed, head: strings.Replace(deployed, "env: [", searchURL, 1) + search, status: breaks},
+		"the database moves":             {base: deployed, head: strings.ReplaceAll(deployed, "db.vendor", "sql.provider"), status: breaks},
+		"later Job":                      {head: asHelmHook(migrationJob, "post-upgrade", "0") + entry},
+		"PreSync":                        {head: preSync + entry, usesArgo: true, status: breaks},
+		"PostSync":                       {head: asArgoHook(migrationJob, "PostSync", "0") + entry, usesArgo: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			base, head := hookRepository(t, c.base, c.usesArgo), hookRepository(t, c.head, c.usesArgo)

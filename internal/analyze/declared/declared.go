@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
@@ -65,6 +67,8 @@ type checker struct {
 	clients  func() map[string]map[dependency.Client]*dataplane.Pod
 	searches map[searchKey]*search
 	scopers  map[*mesh.View]*scope.Scoper
+
+	publicSegments func() sets.Set[string]
 }
 
 func newChecker(ctx context.Context, n *dataplane.Network, hosts map[string]bool) *checker {
@@ -72,6 +76,7 @@ func newChecker(ctx context.Context, n *dataplane.Network, hosts map[string]bool
 	c.scopers = map[*mesh.View]*scope.Scoper{}
 	c.servers = NewAttachments(n).servers
 	c.clients = sync.OnceValue(c.listClients)
+	c.publicSegments = sync.OnceValue(c.listPublicSegments)
 	markHidden(c.routes)
 	return c
 }

@@ -49,6 +49,7 @@ func TestSharedConfigMaps(t *testing.T) {
 		{"new reader", alone, alone + reader("sales"), dataplane.DeniedByPolicy},
 		{"workload starts to read", alone + client("sales", "env: []"), alone + reader("sales"), dataplane.DeniedByPolicy},
 		{"new reader and new name", alone, edited(alone+reader("sales"), "common", "common-2"), dataplane.DeniedByPolicy},
+		{"new reader of a broken address", both("KAFKA: 'cart:81'"), both("KAFKA: 'cart:81'") + reader("mail"), ""},
 		{"new reader of a list", list, list + reader("mail") + onlyOrders, ""},
 		{"new reader overrides the key", alone, alone + overrides, ""},
 		{"renamed reader", both(toCart) + onlyOrders, edited(both(toCart), "sales", "mail") + onlyOrders, ""},
@@ -63,7 +64,13 @@ func TestReplacedAddresses(t *testing.T) {
 		object("ServiceEntry", "shop/db", "hosts: [db.corp.io], addresses: [10.20.0.4/31], ports: [{number: 5432, name: tcp, protocol: TCP}]")
 	issuer := func(host string) string { return ordersWith("OIDC_ISSUER", "https://"+host+".login.io") }
 	db := func(address string) string { return ordersWith("DB_HOST", address) }
+	internal, public := ordersWith("OIDC_ISSUER", "http://cart/realms/a"), issuer("two")
+	withKeys := func(text string) string {
+		return edited(text, "env: [", "env: [{name: JWKS_URL, value: 'http://cart/certs'}, ")
+	}
 	checkDependencies(t, apps+registryOnly+entries, []edit{
+		{"issuer becomes public", internal, public, dataplane.RegistryOnly},
+		{"keys stay internal", withKeys(internal), withKeys(public), ""},
 		{"issuer", issuer("one"), issuer("two"), dataplane.RegistryOnly},
 		{"registered issuer", issuer("one"), issuer("spare"), ""},
 		{"issuer was not registered", issuer("two"), issuer("three"), ""},
@@ -89,10 +96,17 @@ func TestMonitoringPaths(t *testing.T) {
 		{"named in another variable", health, health + edited(api, "env: [", "env: [{name: CHECK_PATH, value: /healthz}, "), ""},
 		{"scrape target", health, health + ordersWith("SCRAPE_TARGETS", "cart:80"), ""},
 		{"opened to the client", health, granted + api, ""},
+		{"opened before the client exists", granted, granted + api, ""},
+		{"opened to an earlier client", granted + client("orders", "env: []"), granted + api, dataplane.DeniedByPolicy},
+		{"opened to its own namespace", health, edited(health, "{to:", "{from: [{source: {namespaces: [shop]}}], to:") + api,
+			dataplane.DeniedByPolicy},
 		{"monitor becomes a client", health + ordersWith("CART_URL", "http://cart/healthz"), health + api, dataplane.DeniedByPolicy},
 	}
 	for _, path := range []string{"/healthz", "/health*", "*/ready", "/metrics", "/actuator/*", "/q/health/*", "/grpc.health.v1.Health/*"} {
 		edits = append(edits, edit{path, opens(path), opens(path) + api, dataplane.DeniedByPolicy})
+	}
+	for _, path := range []string{"/api/live/*", "/api/v1/metrics/*", "/health/records/*"} {
+		edits = append(edits, edit{path, opens(path), opens(path) + api, ""})
 	}
 	checkDependencies(t, apps, edits)
 	checkRoutes(t, apps+gateway+health, []edit{

@@ -5,11 +5,14 @@ import (
 	"errors"
 	"path"
 	"slices"
+	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/load/input"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
 )
 
@@ -18,6 +21,7 @@ import (
 func (o Options) addEarlyFailures(ctx context.Context, read *input.Pair, d *result.Diff) error {
 	o.skipsLint = true
 	o.hidesOrder = true
+	inherited := sync.OnceValue(func() []dependency.Record { return inheritedByJobs(read) })
 	for _, job := range read.EarlyJobs {
 		phase, err := read.InHookPhase(ctx, render.HookPhase{Running: job, Finished: read.HookJobs, IsEarly: true})
 		if err != nil {
@@ -33,12 +37,24 @@ func (o Options) addEarlyFailures(ctx context.Context, read *input.Pair, d *resu
 			if !failsForJob(&c, job) || slices.ContainsFunc(d.Calls, func(known result.CallChange) bool { return isSameFailure(&known, &c) }) {
 				continue
 			}
+			isAddress := func(r dependency.Record) bool { return r.Host == c.Host && render.IsHookJob(job, r.Client.Name) }
+			if c.Fate == result.CallUnreachable && slices.ContainsFunc(inherited(), isAddress) {
+				continue
+			}
 			adoptCall(d, early.report, c)
 			d.OutsideStep = "The hook " + path.Base(c.From.Workload) + " runs before the other resources of its release are applied. " +
 				"If this change has the resources that it needs, merge those first, or make them hooks too."
 		}
 	}
 	return nil
+}
+
+func inheritedByJobs(read *input.Pair) []dependency.Record {
+	isJob := func(client dependency.Client) bool {
+		return slices.ContainsFunc(read.EarlyJobs, func(job string) bool { return render.IsHookJob(job, client.Name) })
+	}
+	base, head := mesh.New(read.Base.Snapshot), mesh.New(read.Head.Snapshot)
+	return dependency.Inherited(dependency.New(base, nil), dependency.New(head, nil), isJob)
 }
 
 // failsForJob reports a failing request that a hook's Job is known to send.

@@ -1,20 +1,15 @@
 package credential
 
-import (
-	"slices"
-	"strings"
-)
+import "strings"
 
-// MaskConfiguredPath masks the path of a URL in an application's configuration. Such a path often ends with a key, as a webhook's does.
-func MaskConfiguredPath(path string) string {
+// MaskConfiguredPath masks the path of a URL in an application's configuration, apart from the public segments.
+// Any other segment can be a key, whatever its form is, as the name of a notification topic shows.
+func MaskConfiguredPath(path string, isPublic func(segment string) bool) string {
 	segments := strings.Split(path, "/")
-	masked := slices.Clone(segments)
-	isAnnounced := false
 	for i, segment := range segments {
-		if segment != "" && (isAnnounced || StandIns(segments, i) != nil) {
-			masked[i] = maskWord
+		if segment != "" && !isPublic(segment) {
+			segments[i] = maskWord
 		}
-		isAnnounced = isAnnounced || secretPath.MatchString("/"+segment+"/")
 	}
-	return strings.Join(masked, "/")
+	return strings.Join(segments, "/")
 }

@@ -3,13 +3,14 @@ package credential
 import "testing"
 
 func TestMaskConfiguredPath(t *testing.T) {
+	isPublic := func(segment string) bool { return segment == "api" }
 	for path, want := range map[string]string{
-		"/api/v1/reports/":                        "/api/v1/reports/",
-		"/hooks/team/abc":                         "/hooks/REDACTED/REDACTED",
-		"/services/kq7Zt3VbX9mWp2LsYd8RfHc4/send": "/services/REDACTED/send",
-		"/0b8e6f52-7c1d-4a39-9e57-d2f41c6a83b0":   "/REDACTED",
+		"/":                        "/",
+		"/api/reports/":            "/api/REDACTED/",
+		"/api/push/Xy7KpQ2mNa":     "/api/REDACTED/REDACTED",
+		"/login/admin:hunter2/api": "/REDACTED/REDACTED/api",
 	} {
-		if got := MaskConfiguredPath(path); got != want {
+		if got := MaskConfiguredPath(path, isPublic); got != want {
 			t.Errorf("%s: got %s, want %s", path, got, want)
 		}
 	}

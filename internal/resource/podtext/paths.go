@@ -52,11 +52,23 @@ func (s *spelling) ofPath(a Address) string {
 	return strings.Clone(s.text[end-len(a.Path) : end])
 }
 
-var monitoringSegment = regexp.MustCompile(`(?i)/_*(actuator|grpc\.health\.v1\.health|health([yz]|[-_]?check)?|heartbeat|` +
-	`a?live|livez|liveness|readyz?|readiness|ping|metrics|prometheus)_*([/?]|$)`)
+const (
+	monitoringTerm = `/_*(actuator|grpc\.health\.v1\.health|health(z|[-_]?check)|livez|liveness|readyz|readiness)_*`
+	// Applications also use these words for their own resources, as in /api/live/streams.
+	monitoringWord = `/_*(healthy?|heartbeat|a?live|ready|ping|metrics|prometheus)_*`
+)
 
-// IsMonitoringPath reports whether a path serves health checks or metrics, instead of an application's clients.
+var (
+	monitoringSegment = regexp.MustCompile(`(?i)(` + monitoringTerm + `|` + monitoringWord + `)([/?]|$)`)
+	onlyMonitoring    = regexp.MustCompile(`(?i)` + monitoringTerm + `([/?]|$)|` + monitoringWord + `(\?|$)|` +
+		`^` + monitoringWord + `/$|/health/\w*$`)
+)
+
+// IsMonitoringPath reports whether a path might serve health checks or metrics, instead of an application's clients.
 func IsMonitoringPath(path string) bool { return monitoringSegment.MatchString(path) }
+
+// IsOnlyForMonitoring is like IsMonitoringPath, but false for a path that might be a part of an application's API.
+func IsOnlyForMonitoring(path string) bool { return onlyMonitoring.MatchString(path) }
 
 var monitoringWords = []string{"health", "probe", "uptime", "monitor", "scrape", "targets", "metric", "prometheus", "otel", "otlp"}
 
