@@ -15,6 +15,7 @@ var table = rows(
 		priorityClassName priority enableServiceLinks preemptionPolicy overhead topologySpreadConstraints setHostnameAsFQDN
 		resourceClaims resources hostnameOverride schedulingGroup evictionResponders`},
 	group{"pod.", NotAnalyzed, "It changes how the pod resolves names.", "hostAliases dnsConfig.nameservers"},
+	group{"pod.", NotAnalyzed, "An isolated pod can neither send nor receive requests.", "podNetwork"},
 	group{"pod.", Unverifiable, "Check that the pod still resolves the short names that it uses.", "dnsConfig.searches dnsConfig.options"},
 	group{"pod.", NotAnalyzed, "It can keep Istio from capturing the pod's traffic.", captureFields},
 	group{"pod.", Unverifiable, "The pod receives no requests until a controller clears the gate.", "readinessGates schedulingGates"},
@@ -26,12 +27,12 @@ var table = rows(
 
 	group{"pod.containers.", Modeled, "", "restartPolicy livenessProbe readinessProbe startupProbe"},
 	group{"pod.containers.", Inert, "", `name image command args workingDir envFrom env resources resizePolicy restartPolicyRules volumeMounts
-		volumeDevices lifecycle terminationMessagePath terminationMessagePolicy imagePullPolicy stdin stdinOnce tty`},
+		volumeDevices lifecycle terminationMessagePath terminationMessagePolicy imagePullPolicy stdin stdinOnce tty hostCgroupNamespace`},
 	group{"pod.containers.ports.", Modeled, "", "name containerPort protocol"},
 	group{"pod.containers.ports.", NotAnalyzed, "Clients outside the cluster might connect to this port of the node.", "hostPort hostIP"},
 	group{"pod.containers.securityContext.", Modeled, "", "runAsUser runAsGroup"},
 	group{"pod.containers.securityContext.", Inert, "", `capabilities privileged seLinuxOptions windowsOptions runAsNonRoot
-		readOnlyRootFilesystem allowPrivilegeEscalation procMount seccompProfile appArmorProfile`},
+		readOnlyRootFilesystem allowPrivilegeEscalation procMount seccompProfile appArmorProfile cgroupOptions`},
 
 	group{"service.", Modeled, "", `selector clusterIP clusterIPs type externalName publishNotReadyAddresses ipFamilies ipFamilyPolicy
 		internalTrafficPolicy externalTrafficPolicy trafficDistribution loadBalancerSourceRanges`},
