@@ -13,7 +13,8 @@ func TestFailureOfAnAliasNamesItsTarget(t *testing.T) {
 	}
 	ledger := appWithService("core/ledger")
 	const target, alias, noPort = "core/ledger.core.svc.cluster.local", "core/ledger.app.svc.cluster.local", "has no port"
-	hidden := replacedOnce(t, ledger, "kind: Service\nmetadata: {", "kind: Service\nmetadata: {annotations: {networking.istio.io/exportTo: .}, ")
+	hidden := replacedOnce(t, ledger, "kind: Service\nmetadata: {",
+		"kind: Service\nmetadata: {annotations: {networking.istio.io/exportTo: .}, ")
 	mesh := meshtest.Namespaces("app", "core") + clientOf("app/web", "http://ledger", "") +
 		meshtest.Object("PeerAuthentication", "istio-system/default", "mtls: {mode: STRICT}") +
 		meshtest.Object("Service", "app/ledger", "type: ExternalName", "externalName: ledger.core.svc.cluster.local")

@@ -68,7 +68,9 @@ func TestAdviceNamesTheResourceToEdit(t *testing.T) {
 		"new default deny": {"", denyAll, "Next: Correct or remove AuthorizationPolicy data/deny-all."},
 		"own policy": {denyAll + allows("shop/web"), denyAll + allows("shop/web") + worker,
 			"Next: To keep the change, apply the patch, which edits AuthorizationPolicy data/stock."},
-		"canary":         {allows("shop/web"), allows("shop/web") + worker + canary, "apply the patch, which edits AuthorizationPolicy data/stock."},
+		"canary": {
+			allows("shop/web"), allows("shop/web") + worker + canary, "apply the patch, which edits AuthorizationPolicy data/stock.",
+		},
 		"new backend":    {route("shop/site", "name: web"), route("shop/site", "name: stock, namespace: data"), grant},
 		"new route":      {gateway, route("shop/site", "name: stock, namespace: data"), grant},
 		"rejected route": {gateway, route("data/site", "name: stock"), "Next: Correct or revert the change to HTTPRoute data/site."},

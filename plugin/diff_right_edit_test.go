@@ -59,7 +59,8 @@ func TestRequestFallsThroughToAnotherService(t *testing.T) {
 	retired := storefront["edge.yaml"] + storefront["shop.yaml"] + readOnly("web") + storefront["route.yaml"]
 	base := replacedOnce(t, retired, "http: [", toCart) + storefront["cart.yaml"]
 	t.Chdir(repository{"base.yaml": base, "retired.yaml": retired, "narrower.yaml": base + readOnly("cart")}.write(t, t.TempDir()))
-	expectOutput(t, "diff base.yaml retired.yaml --fail-on lost", breaks, "to web.shop, which denies it, instead of cart.shop", "!apply the patch")
+	expectOutput(t, "diff base.yaml retired.yaml --fail-on lost", breaks,
+		"to web.shop, which denies it, instead of cart.shop", "!apply the patch")
 	expectOutput(t, "diff base.yaml narrower.yaml --fail-on lost", breaks, "shop/read-cart", "!instead of")
 }
 
@@ -69,7 +70,8 @@ func TestOutsideFileMustDefineTheMissingService(t *testing.T) {
 	}
 	rest := storefront["edge.yaml"] + storefront["route.yaml"] + replacedOnce(t, storefront["shop.yaml"], service("shop/web"), "")
 	base := repository{
-		".mesh-audit.yaml": "{fail-on: [lost], environments: {prod: deploy}}", "deploy/rest.yaml": rest, "deploy/service.yaml": service("shop/web"),
+		".mesh-audit.yaml": "{fail-on: [lost], environments: {prod: deploy}}",
+		"deploy/rest.yaml": rest, "deploy/service.yaml": service("shop/web"),
 	}
 	for _, other := range []string{"shop/metrics", "other/web"} {
 		commitAll(t, base, base.with(repository{"deploy/service.yaml": service("shop/site"), "extras/service.yaml": service(other)}))
@@ -134,8 +136,8 @@ func TestUnreadResourceCausesNoClaim(t *testing.T) {
 // Only the server's policy decides who is admitted, because a client's team can change its Sidecar.
 func TestOpenedAccessBehindSidecar(t *testing.T) {
 	const teller, blog = "cluster.local/ns/bank/sa/teller", "cluster.local/ns/front/sa/blog"
-	mesh := meshtest.Namespaces("front", "bank") + appWithService("front/blog") + appWithService("bank/teller") + appWithService("bank/vault") +
-		meshtest.Object("PeerAuthentication", "istio-system/default", "mtls: {mode: STRICT}")
+	mesh := meshtest.Namespaces("front", "bank") + appWithService("front/blog") + appWithService("bank/teller") +
+		appWithService("bank/vault") + meshtest.Object("PeerAuthentication", "istio-system/default", "mtls: {mode: STRICT}")
 	with := func(principals, hosts string) string {
 		return mesh + allowOnly("bank/vault", principals) + meshtest.Object("Sidecar", "front/default", "egress: [{hosts: ["+hosts+"]}]")
 	}

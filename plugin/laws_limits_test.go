@@ -273,7 +273,7 @@ func TestAdviceForChanges(t *testing.T) {
 		},
 		{
 			name: "fix without workloads", head: meshtest.Object("Sidecar", "shop/default", "egress: [{hosts: [edge/*]}]"), part: noWorkloads,
-			want: noVerdict, pattern: `Next: Correct or remove Sidecar shop/default.* --on`,
+			want: noVerdict, pattern: `Next: Import these hosts in Sidecar shop/default.* --on`,
 		},
 	})
 }

@@ -95,7 +95,7 @@ func (o *scopeOptions) reportPushes(ctx context.Context, g *global) error {
 		return err
 	}
 	base, head, err := o.input.meshes(ctx, g)
-	if errors.As(err, new(*unreadClusterError)) && !g.sources.HasManifests() {
+	if errors.As(err, new(unreadClusterError)) && !g.sources.HasManifests() {
 		return o.reportPushesWithoutMesh(g, log, err)
 	}
 	if err != nil {

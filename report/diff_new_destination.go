@@ -30,6 +30,6 @@ func (v *diffView) newDestinationText() string {
 		edit = upperFirst(v.causesText([]*result.CallChange{&first}))
 	}
 	earlier := distinct(mapped(first.Before.AnsweredBy, func(a result.Answer) string { return withoutClusterDomain(a.Service) }))
-	return edit + " sends " + requestText(&first.Call) + " to " + withoutClusterDomain(first.NewDestination) + ", which denies it, instead of " +
-		listText(earlier, namedClients) + "."
+	return edit + " sends " + requestText(&first.Call) + " to " + withoutClusterDomain(first.NewDestination) +
+		", which denies it, instead of " + listText(earlier, namedClients) + "."
 }

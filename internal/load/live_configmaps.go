@@ -31,7 +31,7 @@ func (l *live) addAppConfigMaps(ctx context.Context, snap *snapshot.Snapshot) {
 		return
 	}
 	known := knownnames.Of(snap)
-	visit := func(obj runtime.Object) error { //nolint:unparam // eachObject requires this signature
+	visit := func(obj runtime.Object) error {
 		configMap := obj.(*corev1.ConfigMap) // page has checked the kind of the list
 		key := snapshot.Key{Kind: "ConfigMap", Namespace: configMap.Namespace, Name: configMap.Name}
 		if _, isUsed := configs[key]; !isUsed {

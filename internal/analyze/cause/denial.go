@@ -82,7 +82,8 @@ func (f *Finder) Denied(p *mesh.Proxy, b *calls.Branch) (out []result.Cause, dec
 		svc = f.Service(p, envoy.ParseClusterName(chain.Name).Host)
 	}
 	for _, policy := range p.View.Policies.AuthorizationPolicies {
-		if policy.IsDryRun() || named[policy.Ref()] || policy.Spec.GetAction() != security.AuthorizationPolicy_ALLOW || !SelectsFor(policy, p, svc) {
+		allows := !policy.IsDryRun() && policy.Spec.GetAction() == security.AuthorizationPolicy_ALLOW
+		if !allows || named[policy.Ref()] || !SelectsFor(policy, p, svc) {
 			continue
 		}
 		c := result.Cause{Object: policy.Ref(), Field: "spec.rules", Text: "no rule of this ALLOW policy matches"}

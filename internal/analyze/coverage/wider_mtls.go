@@ -37,7 +37,8 @@ func refusesNothingNew(base, head *mesh.View, policy snapshot.Key) bool {
 		return cmp.Or(peerAuthenticationOf(view, policy), &peerAuthentication{}).Spec
 	}
 	before, after := specIn(base), specIn(head)
-	selectsOtherPods := before != nil && after != nil && !maps.Equal(before.GetSelector().GetMatchLabels(), after.GetSelector().GetMatchLabels())
+	selectsOtherPods := before != nil && after != nil &&
+		!maps.Equal(before.GetSelector().GetMatchLabels(), after.GetSelector().GetMatchLabels())
 	if selectsOtherPods {
 		return false
 	}

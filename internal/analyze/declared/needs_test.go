@@ -130,8 +130,9 @@ func TestNewWebhooks(t *testing.T) {
 	server := meshtest.Workload{Name: "shop/hook", Labels: meshtest.NoSidecar}.String() +
 		object("Service", "shop/hook", "selector: {app: hook}, ports: [{name: https, port: 443, targetPort: 9443}]")
 	hook := `---
-{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration, metadata: {name: check}, webhooks: [{name: check.shop.io,
-  admissionReviewVersions: [v1], sideEffects: None, clientConfig: {service: {name: hook, namespace: shop}}}]}
+{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration, metadata: {name: check},
+  webhooks: [{name: check.shop.io, admissionReviewVersions: [v1], sideEffects: None,
+  clientConfig: {service: {name: hook, namespace: shop}}}]}
 `
 	optional := edited(hook, "sideEffects", "failurePolicy: Ignore, sideEffects")
 	closed := object("NetworkPolicy", "shop/local", "podSelector: {}, ingress: [{from: [{podSelector: {}}]}]")

@@ -24,9 +24,9 @@ func TestLintRules(t *testing.T) {
 	for want, rules := range map[string]LintRules{
 		`--rule: there is no rule "MA9"`:                  {Rules: []string{"MA9"}},
 		"--lint-skip: MA5001 is reported by the capacity": {Prefix: "lint-", Skip: []string{"MA5001"}},
-		"--rule: MA5xxx":                                  {Rules: []string{"MA5"}},
-		`--severity "MA1003=fatal"`:                       {Severities: []string{"MA1003=fatal"}},
-		`--budget "large"`:                                {Budget: "large"},
+		"--rule: MA5xxx":            {Rules: []string{"MA5"}},
+		`--severity "MA1003=fatal"`: {Severities: []string{"MA1003=fatal"}},
+		`--budget "large"`:          {Budget: "large"},
 	} {
 		if _, err := rules.Options(); !settings.IsInvalid(err) || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)

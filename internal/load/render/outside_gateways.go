@@ -15,7 +15,8 @@ import (
 
 var (
 	// gatewayChart matches a reference to one of Istio's gateway charts, or the gateways of an IstioOperator or a chart's template.
-	gatewayChart = regexp.MustCompile(`(?m)istio[\w./-]*/gateway\b["']?(\s|$|[,}])|\b(chart|name)\W+(gateway|istio-(in|e)gress)["']?\s*($|[,}])|` +
+	gatewayChart = regexp.MustCompile(`(?m)istio[\w./-]*/gateway\b["']?(\s|$|[,}])|` +
+		`\b(chart|name)\W+(gateway|istio-(in|e)gress)["']?\s*($|[,}])|` +
 		`\b(in|e)gressGateways\b|inject\.istio\.io/templates\W+gateway`)
 	// releaseStart matches the start of a release in a helmfile, a kustomization, a script or Terraform's files.
 	releaseStart    = regexp.MustCompile(`(?m)^(---|resource\s| {0,2}-\s)|\bhelm\s+(install|upgrade|template)\b`)

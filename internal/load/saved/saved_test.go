@@ -278,7 +278,7 @@ func TestHostileFile(t *testing.T) {
 func repack(t *testing.T, zipped []byte, tail string) []byte {
 	t.Helper()
 	var out bytes.Buffer
-	zip := gzip.NewWriter(&out)
+	zip, _ := gzip.NewWriterLevel(&out, gzip.BestCompression) // the level is valid
 	if zipped != nil {
 		r, err := gzip.NewReader(bytes.NewReader(zipped))
 		if err != nil {

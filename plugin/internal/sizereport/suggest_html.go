@@ -112,7 +112,8 @@ func proposalSections(r *suggest.Report) (proposals, risks htmlreport.Section, e
 			htmlreport.Bytes(p.Saving.Bytes), htmlreport.Number(p.Saving.IstiodMemory, memory(p.Saving)),
 			htmlreport.Int(p.Proxies), htmlreport.Int(len(p.Hosts)), htmlreport.Text(strings.Join(p.Silent, ", ")))
 		for _, risk := range p.Risks {
-			outcomes.Add(name, htmlreport.Text(outcomeTexts[risk.Outcome]), htmlreport.Int(risk.Hosts), htmlreport.Abbreviated(risk.Example, risk.Names))
+			outcomes.Add(name, htmlreport.Text(outcomeTexts[risk.Outcome]), htmlreport.Int(risk.Hosts),
+				htmlreport.Abbreviated(risk.Example, risk.Names))
 		}
 	}
 	for _, outcome := range suggest.Outcomes { // most severe first, in case the table is truncated

@@ -52,7 +52,8 @@ func (c originCase) build(network bool) *Build {
 		"top/kustomization.yaml":   "resources: [../base, ./extra.yaml]\nnamespace: shop\n" + c.overlay,
 		"top/extra.yaml":           c.extra,
 		"top/generator.yaml":       "{apiVersion: builtin, kind: ConfigMapGenerator, metadata: {name: written}, behavior: replace}",
-		"top/transformer.yaml":     "{apiVersion: builtin, kind: PatchTransformer, metadata: {name: p}, path: extra.yaml, target: {kind: Service}}",
+		"top/transformer.yaml": "{apiVersion: builtin, kind: PatchTransformer, metadata: {name: p}, " +
+			"path: extra.yaml, target: {kind: Service}}",
 	} {
 		tree[name] = &fstest.MapFile{Data: []byte(text)}
 	}
@@ -88,13 +89,15 @@ func TestMarkersEqualOriginAnnotations(t *testing.T) {
 	pool := &sandbox.Pool{}
 	defer pool.Close()
 	for name, c := range map[string]originCase{
-		"layouts":             {extra: layouts, overlay: "labels: [{pairs: {app: new}}]", usesMarkers: true},
-		"lists":               {extra: list, usesMarkers: true},
-		"component":           {overlay: "components: [../part]", usesMarkers: true},
-		"chart":               {overlay: "helmCharts: [{name: chart}]", usesMarkers: true},
-		"sorted":              {extra: layouts, overlay: "sortOptions: {order: legacy}", usesMarkers: true},
-		"common annotations":  {overlay: "commonAnnotations: {a: c}\ngeneratorOptions: {annotations: {b: c}}", usesMarkers: true},
-		"merging generators":  {overlay: "configMapGenerator: [{name: made, behavior: merge}, {name: written, behavior: merge}]", usesMarkers: true},
+		"layouts":            {extra: layouts, overlay: "labels: [{pairs: {app: new}}]", usesMarkers: true},
+		"lists":              {extra: list, usesMarkers: true},
+		"component":          {overlay: "components: [../part]", usesMarkers: true},
+		"chart":              {overlay: "helmCharts: [{name: chart}]", usesMarkers: true},
+		"sorted":             {extra: layouts, overlay: "sortOptions: {order: legacy}", usesMarkers: true},
+		"common annotations": {overlay: "commonAnnotations: {a: c}\ngeneratorOptions: {annotations: {b: c}}", usesMarkers: true},
+		"merging generators": {
+			overlay: "configMapGenerator: [{name: made, behavior: merge}, {name: written, behavior: merge}]", usesMarkers: true,
+		},
 		"replacing generator": {overlay: "configMapGenerator: [{name: made, behavior: replace, literals: [c=d]}]", usesMarkers: true},
 		"generator plugin":    {overlay: "generators: [generator.yaml]"},
 		"resource as data":    {extra: plain, overlay: "configMapGenerator: [{name: data, files: [extra.yaml]}]", usesMarkers: true},
