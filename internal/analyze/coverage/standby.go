@@ -33,16 +33,17 @@ type admission struct {
 	port int
 	// obstacles can each reject a request.
 	obstacles sets.Set[string]
-	// A request must match one of the rules of each set, unless that set is nil.
-	istioRules, networkRules sets.Set[string]
+	// A request must match one of the rules of each kind, unless they are nil.
+	istioRules   []*security.Rule
+	networkRules sets.Set[string]
 }
 
 // includes reports whether a accepts every request that other does.
 func (a admission) includes(other admission) bool {
-	allows := func(rules, others sets.Set[string]) bool {
-		return rules == nil || others != nil && a.port == other.port && rules.IsSuperset(others)
-	}
-	return other.obstacles.IsSuperset(a.obstacles) && allows(a.istioRules, other.istioRules) && allows(a.networkRules, other.networkRules)
+	samePort := a.port == other.port
+	istioAllows := a.istioRules == nil || other.istioRules != nil && samePort && includesRules(a.istioRules, other.istioRules)
+	networkAllows := a.networkRules == nil || other.networkRules != nil && samePort && a.networkRules.IsSuperset(other.networkRules)
+	return other.obstacles.IsSuperset(a.obstacles) && istioAllows && networkAllows
 }
 
 func (d *delegate) admissionsOf(to *networking.Destination) (all []admission) {
@@ -91,7 +92,10 @@ func (a *admission) addIstioPolicies(view *mesh.View, e *mesh.Endpoint) {
 		switch {
 		case !isEnforced, !selects(&p.Meta, p.Spec.GetSelector().GetMatchLabels()):
 		case action == security.AuthorizationPolicy_ALLOW:
-			a.istioRules = withRules(a.istioRules, p.Spec.GetRules())
+			if a.istioRules == nil {
+				a.istioRules = []*security.Rule{} // a policy without rules allows nothing
+			}
+			a.istioRules = append(a.istioRules, p.Spec.GetRules()...)
 		default:
 			a.obstacles.Insert(jsonOf(e.Port, action, p.Spec.GetProvider(), p.Spec.GetRules()))
 		}
@@ -108,7 +112,7 @@ func (a *admission) addIstioPolicies(view *mesh.View, e *mesh.Endpoint) {
 }
 
 // withRules never returns nil, because a policy without rules allows nothing.
-func withRules[Rule any](texts sets.Set[string], rules []Rule) sets.Set[string] {
+func withRules(texts sets.Set[string], rules []networkingv1.NetworkPolicyIngressRule) sets.Set[string] {
 	texts = texts.Clone()
 	for _, rule := range rules {
 		texts.Insert(jsonOf(rule))

@@ -90,6 +90,9 @@ func TestMonitoringPaths(t *testing.T) {
 	}
 	health, api := opens("/healthz"), ordersWith("CART_URL", "http://cart")
 	granted := edited(health, "{to:", "{from: [{source: {principals: [cluster.local/ns/shop/sa/orders]}}], to:")
+	operations := meshtest.Namespaces("ops")
+	collector := edited(ordersWith("CART_URL", "http://cart.shop"), "namespace: shop", "namespace: ops")
+	forOperations := edited(health, "{to:", "{from: [{source: {namespaces: [ops]}}], to:")
 	edits := []edit{
 		{"public API", "", api + opens("/api/*"), ""},
 		{"named in the URL", health, health + ordersWith("CART_URL", "http://cart/healthz"), ""},
@@ -97,7 +100,11 @@ func TestMonitoringPaths(t *testing.T) {
 		{"scrape target", health, health + ordersWith("SCRAPE_TARGETS", "cart:80"), ""},
 		{"opened to the client", health, granted + api, ""},
 		{"opened before the client exists", granted, granted + api, ""},
-		{"opened to an earlier client", granted + client("orders", "env: []"), granted + api, dataplane.DeniedByPolicy},
+		{"opened to an earlier client", granted + client("orders", "env: []"), granted + api, ""},
+		{"opened, but the URL has another path", granted, granted + ordersWith("CART_URL", "http://cart/items"), dataplane.DeniedByPolicy},
+		{"named monitor becomes a client", granted + ordersWith("CART_URL", "http://cart/healthz"), granted + api, dataplane.DeniedByPolicy},
+		{"opened to a new namespace", health + operations, forOperations + operations + collector, ""},
+		{"was open to the namespace", forOperations + operations, forOperations + operations + collector, dataplane.DeniedByPolicy},
 		{"opened to its own namespace", health, edited(health, "{to:", "{from: [{source: {namespaces: [shop]}}], to:") + api,
 			dataplane.DeniedByPolicy},
 		{"monitor becomes a client", health + ordersWith("CART_URL", "http://cart/healthz"), health + api, dataplane.DeniedByPolicy},
