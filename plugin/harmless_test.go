@@ -81,6 +81,7 @@ func TestDelegateShiftsToOtherPods(t *testing.T) {
 		shift("no policy", both, passes),
 		shift("equal policies", both+closed+istio("v1", edge)+istio("v2", edge), passes),
 		shift("only the old pods are restricted", both+istio("v1", edge), passes),
+		shift("more clients", both+istio("v1", edge)+istio("v2", strings.Replace(edge, "edge", "edge, office", 1)), passes),
 		shift("equal NetworkPolicies", both+network("v1", anyPod)+network("v2", anyPod), passes),
 		shift("neither lists the port", pods("v1", "9090")+pods("v2", "9090"), passes),
 		shift("only the old pods are allowed", both+closed+istio("v1", edge), noVerdict),
