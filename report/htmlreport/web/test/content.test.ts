@@ -155,6 +155,8 @@ test("suggest finds every host that a Sidecar drops", async (t) => {
 test("the search of the risks finds a host that is no row's example", async (t) => {
   const file = save("risks.json", Array.from({ length: 80 }, (_, i) => application(`team-${i % 16}`, `app-${i}`)).join(""));
   const page = await open(t, report("html", ["suggest", "-f", file, "--inject", "all"]));
+  const count = page.locator("#risks output").first();
+  assert.match(await count.innerText(), / of 16$/);
   await page.getByLabel("Search Risks").fill("app-79.team-15");
-  assert.match(await page.locator("#risks output").first().innerText(), /\b15 of 16\b/); // every other namespace drops it
+  assert.match(await count.innerText(), / of 15$/); // every other namespace drops it
 });
