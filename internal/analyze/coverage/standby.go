@@ -41,8 +41,10 @@ type admission struct {
 // includes reports whether a accepts every request that other does.
 func (a admission) includes(other admission) bool {
 	samePort := a.port == other.port
-	istioAllows := a.istioRules == nil || other.istioRules != nil && samePort && includesRules(a.istioRules, other.istioRules)
-	networkAllows := a.networkRules == nil || other.networkRules != nil && samePort && a.networkRules.IsSuperset(other.networkRules)
+	canCompareIstio := samePort && other.istioRules != nil
+	canCompareNetwork := samePort && other.networkRules != nil
+	istioAllows := a.istioRules == nil || canCompareIstio && includesRules(a.istioRules, other.istioRules)
+	networkAllows := a.networkRules == nil || canCompareNetwork && a.networkRules.IsSuperset(other.networkRules)
 	return other.obstacles.IsSuperset(a.obstacles) && istioAllows && networkAllows
 }
 

@@ -9,13 +9,13 @@ func Inherited(base, head *Index, isJob func(Client) bool) (inherited []Record) 
 	ofOthers := sets.New[destination]()
 	for _, r := range head.namedPointers() {
 		if !isJob(r.Client) && isNew(*r) {
-			ofOthers.Insert(inNamespace(r))
+			ofOthers.Insert(nameInNamespace(r))
 		}
 	}
 	for _, r := range head.namedPointers() {
-		existed := base.workloads().applications[head.workloads().applicationOf(r.Client)]
+		isExistingJob := isJob(r.Client) && base.workloads().applications[head.workloads().applicationOf(r.Client)]
 		isNewSetting := len(replaced[head.settingOf(*r)]) == 0
-		if isJob(r.Client) && existed && isNewSetting && ofOthers.Has(inNamespace(r)) {
+		if isExistingJob && isNewSetting && ofOthers.Has(nameInNamespace(r)) {
 			inherited = append(inherited, *r)
 		}
 	}
