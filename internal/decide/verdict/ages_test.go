@@ -175,3 +175,27 @@ func TestVerdictsThatAgeCannotChange(t *testing.T) {
 		}
 	}
 }
+
+// Only the older of two competing routes applies, so deleting the working one breaks requests only if it is the older one.
+func TestDeletionsNeedNoTestedCauses(t *testing.T) {
+	t.Chdir(t.TempDir())
+	request := settings.Request{NoFile: true}
+	request.Sides.Base = "old.yaml"
+	request.Sides.Head = "new.yaml"
+	request.FailOn = []string{"lost"}
+	probe := func(_ *input.Mesh, o Options, analyze Analysis) (*result.Diff, error) {
+		o.IsProbe, o.DeletesOnlyRouting = true, true
+		return analyze(o)
+	}
+	route := rivalries[1]
+	kept := agesMesh + meshtest.Object(route.kind, "shop/z", route.after)
+	working := meshtest.Object(route.kind, "shop/a", route.working)
+	unused := meshtest.Object(route.kind, "shop/unused", route.before)
+	service := meshtest.Object("Service", "shop/orders", "selector: {app: cart}, ports: [{name: http, port: 80, targetPort: 8080}]")
+	for deleted, want := range map[string]result.GateResult{working + unused: result.GateIncomplete, working + service: result.GateFailed} {
+		files{"old.yaml": kept + deleted, "new.yaml": kept}.write(t)
+		if got := summarize(runPlan(t, request, PlanOptions{Around: probe})); !strings.Contains(got, string(want)) {
+			t.Errorf("%s: %s, want %s", deleted, got, want)
+		}
+	}
+}

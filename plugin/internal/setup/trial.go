@@ -133,6 +133,7 @@ func (t *trial) check(ctx context.Context, sides input.Sides) (*result.Diff, err
 				}
 			}
 			o.IsProbe = true
+			o.DeletesOnlyRouting = len(sides.Delete) > 0
 			return analyze(o)
 		},
 	})
