@@ -89,7 +89,7 @@ func (i *Ignored) InEveryRevision(file Path) Path {
 	if i == nil || !file.InTree() || !file.IsMissing() {
 		return file
 	}
-	workTree := &repository{root: i.root, git: true, anchor: i.root, anchorName: ".", ignored: i}
+	workTree := &repository{root: i.root, git: true, anchor: i.root, anchorName: ".", ignored: i, dirs: &directories{}}
 	onDisk := Path{workTree, slashpath.Join(i.root, file.From(file.Root()))}
 	if i.isIgnored(onDisk.abs) && i.isAllowed(onDisk.Resolved().abs) && onDisk.IsFile() {
 		return onDisk

@@ -38,8 +38,9 @@ type repository struct {
 	unconfined bool
 	hides      func(key string) bool // nil means no file
 	hiddenErr  error
-	ignored    *Ignored // on disk; a Checkout has its own
-	staged     *Staged  // on disk
+	ignored    *Ignored     // on disk; a Checkout has its own
+	staged     *Staged      // on disk
+	dirs       *directories // on disk
 	// Paths are displayed relative to anchor, which the user typed as anchorName.
 	anchor, anchorName string
 }
@@ -55,7 +56,7 @@ func Open(tree fs.FS, name string) Path {
 		dir, file = slashpath.Dir(name), filepath.Base(name)
 	}
 	anchor := realPath(dir)
-	repo := &repository{root: anchor, anchor: anchor, anchorName: dir}
+	repo := &repository{root: anchor, anchor: anchor, anchorName: dir, dirs: &directories{}}
 	if current := realPath("."); Contains(current, anchor) && current != "/" {
 		repo.root = current
 	}
@@ -136,7 +137,7 @@ func (p Path) Without(ignored *Ignored) Path {
 	return Path{&repo, p.abs}
 }
 
-func (p Path) private() privateFiles { return privateFiles{p.repo.root, p.repo.ignored} }
+func (p Path) private() privateFiles { return privateFiles{p.repo.root, p.repo.ignored, p.repo.dirs} }
 
 // StandIn returns the text that replaces the content of a file, or an error if the file is private.
 // A caller that reads from the disk by itself must call it first.
@@ -211,7 +212,7 @@ func (p Path) Resolved() Path {
 	if p.repo.tree != nil {
 		return p
 	}
-	return p.At(realPath(p.abs))
+	return p.At(p.repo.dirs.realPath(p.abs))
 }
 
 // access runs an operation with the path's name in the tree or on disk. Trees confine their own links: see Checkout.

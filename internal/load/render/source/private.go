@@ -18,6 +18,7 @@ var ErrGitDirectory = errors.New("the path points into a Git directory")
 type privateFiles struct {
 	root    string
 	ignored *Ignored // can be nil
+	dirs    *directories
 }
 
 // check returns an error if the path must not be accessed in any way.
@@ -36,7 +37,7 @@ func (p privateFiles) check(name string) error {
 
 // standIn returns the text that replaces a file's content, or nil if the file itself can be read.
 func (p privateFiles) standIn(name string) ([]byte, error) {
-	if p.anyBelowRoot(slashpath.Dir(name), hasGitLayout) {
+	if p.anyBelowRoot(slashpath.Dir(name), p.dirs.hasGitLayout) {
 		return nil, ErrGitDirectory
 	}
 	return p.ignored.standIn(name), p.check(name)
@@ -67,7 +68,7 @@ func hasGitLayout(dir string) bool {
 
 // Checkout returns a view of the files in dir without its Git directories. If ignored is not nil, the view lacks those files too.
 func Checkout(files fs.FS, dir string, ignored *Ignored) fs.FS {
-	return &checkout{files, privateFiles{realPath(dir), ignored}}
+	return &checkout{files, privateFiles{realPath(dir), ignored, &directories{}}}
 }
 
 type checkout struct {
@@ -82,7 +83,7 @@ func (c *checkout) resolve(name string) string {
 	if files, ok := c.files.(respelled); ok {
 		name = files.OnDisk(name)
 	}
-	return realPath(slashpath.Join(c.private.root, name))
+	return c.private.dirs.realPath(slashpath.Join(c.private.root, name))
 }
 
 func (c *checkout) Open(name string) (fs.File, error) {

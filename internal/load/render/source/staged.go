@@ -15,6 +15,7 @@ import (
 type Staged struct {
 	files    map[string][]byte
 	children map[string][]string // the names in each directory that lead to a staged file
+	dirs     directories
 }
 
 // NewStaged takes the new content of each file by its RealPath. Nil content deletes the file.
@@ -33,12 +34,16 @@ func NewStaged(files map[string][]byte) *Staged {
 }
 
 // RealPath returns the absolute path of a file on disk, with slashes and without links. The file and its directory need not exist.
-func RealPath(name string) string {
-	resolved := realPath(name)
+func RealPath(name string) string { return resolveParents(name, realPath) }
+
+func (s *Staged) realPath(name string) string { return resolveParents(name, s.dirs.realPath) }
+
+func resolveParents(name string, resolve func(string) string) string {
+	resolved := resolve(name)
 	if resolved == slashpath.Dir(resolved) || exists(resolved) {
 		return resolved
 	}
-	return slashpath.Join(RealPath(slashpath.Dir(resolved)), path.Base(resolved))
+	return slashpath.Join(resolveParents(slashpath.Dir(resolved), resolve), path.Base(resolved))
 }
 
 // With returns the same path in a view of the disk that has the staged edits.
@@ -53,7 +58,7 @@ func (s *Staged) content(name string) []byte {
 	if s == nil {
 		return nil
 	}
-	return slices.Clone(s.files[RealPath(name)])
+	return slices.Clone(s.files[s.realPath(name)])
 }
 
 // stat returns neither a description nor an error if the disk has the answer.
@@ -61,7 +66,7 @@ func (s *Staged) stat(name string) (fs.FileInfo, error) {
 	if s == nil {
 		return nil, nil
 	}
-	name = RealPath(name)
+	name = s.realPath(name)
 	content, isFile := s.files[name]
 	switch {
 	case isFile && content == nil:
@@ -77,7 +82,7 @@ func (s *Staged) list(dir string, entries []fs.DirEntry, err error) ([]fs.DirEnt
 	if s == nil {
 		return entries, err
 	}
-	dir = RealPath(dir)
+	dir = s.realPath(dir)
 	if s.children[dir] == nil || err != nil && exists(dir) {
 		return entries, err
 	}
