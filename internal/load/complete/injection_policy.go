@@ -4,9 +4,9 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"sigs.k8s.io/yaml"
 
 	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
 // injectorConfigMap is followed by the revision, if there is one.
@@ -20,7 +20,9 @@ func injectsOnlyOnRequest(inputs ...*load.Result) bool {
 		for _, o := range r.Objects {
 			if cm, ok := o.Obj.(*corev1.ConfigMap); ok && strings.HasPrefix(cm.Name, injectorConfigMap) {
 				var config struct{ Policy string }
-				if injectors++; yaml.Unmarshal([]byte(cm.Data["config"]), &config) == nil && config.Policy == "disabled" {
+				injectors++
+				text := source.Document{Text: []byte(cm.Data["config"])}
+				if text.Decode(&config) == nil && config.Policy == "disabled" {
 					disabled++
 				}
 			}

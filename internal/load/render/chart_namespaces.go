@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/internal/lib/textscan"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
@@ -58,7 +58,7 @@ func (r *run) chartNamespace(e *entry) string {
 }
 
 // hostReference matches a name that is followed by a namespace, or that stands alone as a value or in a URL.
-var hostReference = regexp.MustCompile(`(?m)([a-z0-9-]+)\.([a-z0-9-]+)\.svc\b|` +
+var hostReference = textscan.MustCompile(`(?m)([a-z0-9-]+)\.([a-z0-9-]+)\.svc\b|` +
 	`(?:host: +["']?|name: +["']?|- +["']?|://)([a-z0-9-]+)(?:[:/"',}\s]|$)`)
 
 // referrer is a root with the Services and Gateways that it defines and those that it mentions.
@@ -69,18 +69,6 @@ type referrer struct {
 	mentioned map[string]string // the namespace by name; empty for a short name in the root's own namespace
 	current   string            // the namespace of its resources that specify none
 	isChart   bool              // it is an unreferenced chart
-}
-
-// referrerOf examines a plain file once, also across values trials.
-func (r *run) referrerOf(e *entry) *referrer {
-	if e.kind != fileEntry {
-		return r.newReferrer(e)
-	}
-	known := r.out.Summary.referrers
-	if known[e.key] == nil {
-		known[e.key] = r.newReferrer(e)
-	}
-	return known[e.key]
 }
 
 func (r *run) newReferrer(e *entry) *referrer {
@@ -131,7 +119,7 @@ func (r *run) placeCharts(ctx context.Context, roots []*entry) error {
 	}
 	var placed, pending []*referrer
 	for _, e := range roots {
-		at := r.referrerOf(e)
+		at := r.newReferrer(e)
 		if isMovable(e) && r.knownNamespace(e) == "" && at.current != "istio-system" && len(e.controllers) == 0 && r.Namespace == "default" {
 			pending = append(pending, at)
 		} else {

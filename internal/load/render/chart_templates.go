@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textscan"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
@@ -66,7 +67,7 @@ func (r *localRelease) counterpartIn(others []*localRelease) *localRelease {
 var (
 	helperDefinition = regexp.MustCompile(`\{\{-?\s*define\s+"([^"]+)"`)
 	quotedName       = regexp.MustCompile(`"[\w./-]+"`)
-	templateComment  = regexp.MustCompile(`(?s)\{\{(- )?/\*.*?\*/( -)?\}\}`)
+	templateComment  = textscan.MustCompile(`(?s)\{\{(- )?/\*.*?\*/( -)?\}\}`)
 )
 
 // readTemplates reads the files on its first call. A nil release has none.
@@ -132,7 +133,7 @@ func (t *chartTemplate) includes() map[string]helper {
 }
 
 // mentions reports whether the template or one of its helpers matches a pattern.
-func (t *chartTemplate) mentions(pattern *regexp.Regexp) bool {
+func (t *chartTemplate) mentions(pattern *textscan.Regexp) bool {
 	matches := func(h helper) bool { return pattern.MatchString(h.text) }
 	return t != nil && (pattern.Match(t.text) || slices.ContainsFunc(slices.Collect(maps.Values(t.includes())), matches))
 }

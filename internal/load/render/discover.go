@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textscan"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
@@ -174,7 +174,7 @@ func declaresControllers(chart source.Path) bool {
 	return len(templatesMatching(chart, controllerKind)) > 0
 }
 
-var controllerKind = regexp.MustCompile(`(?m)^kind: *(Application|ApplicationSet|HelmRelease|Kustomization)\s`)
+var controllerKind = textscan.MustCompile(`(?m)^kind: *(Application|ApplicationSet|HelmRelease|Kustomization)\s`)
 
 // renderAhead renders the first entry. In parallel, it renders those that follow and will probably be needed.
 func (r *run) renderAhead(ctx context.Context, next []*entry, referenced claims) error {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/internal/lib/textscan"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
@@ -51,7 +52,7 @@ const (
 )
 
 var (
-	declaresRule = regexp.MustCompile(`apiVersion\W+[\w.]*(\.istio\.io|gateway\.networking\.(x-)?k8s\.io)/v|\bkind\W+\w*NetworkPolicy\b`)
+	declaresRule = textscan.MustCompile(`apiVersion\W+[\w.]*(\.istio\.io|gateway\.networking\.(x-)?k8s\.io)/v|\bkind\W+\w*NetworkPolicy\b`)
 	templateName = regexp.MustCompile(`(?m)^metadata:\s*\n +name: *([a-z0-9.-]+)\s*$`)
 	// directiveLine matches a statement of Terraform's or Jinja's templates, without which the rest is often valid YAML.
 	directiveLine = regexp.MustCompile(`(?m)^[ \t]*(%\{.*\}|\{%.*%\})[ \t\r]*$`)

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/internal/lib/textscan"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
@@ -14,7 +15,7 @@ var (
 	// plainLabel matches one label or annotation, or the helper with which a chart adds its standard labels.
 	plainLabel = regexp.MustCompile(`^\s+[\w./-]+:|^\s*\{\{-? *include "[\w.-]*[lL]abels" [.$]( *\| *n?indent \d+)? *-?\}\}$`)
 	// spacedAction captures an action without its outer spaces. A template can have one in a string, and still be valid YAML.
-	spacedAction = regexp.MustCompile(`\{\{ *(.*?) *\}\}`)
+	spacedAction = textscan.MustCompile(`\{\{ *(.*?) *\}\}`)
 	// spacing matches a quoted string, in which spaces count, or else the spaces around a delimiter.
 	spacing = regexp.MustCompile(`"[^"]*"|'[^']*'| *[|=] *|  +`)
 )

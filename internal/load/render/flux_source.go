@@ -16,6 +16,7 @@ import (
 // Flux's default patterns apply only if there are no others.
 func asFluxArtifact(root source.Path, fromSpec string) source.Path {
 	var byDir sync.Map
+	defaults := sourceignore.NewDefaultMatcher(nil, nil)
 	last := sourceignore.ReadPatterns(strings.NewReader(fromSpec), nil)
 	return root.Hiding("the Flux source ignores the file", func(key string) bool {
 		if !root.Contains(root.At(key)) {
@@ -34,7 +35,7 @@ func asFluxArtifact(root source.Path, fromSpec string) source.Path {
 			patterns = append(patterns, own.([]gitignore.Pattern)...)
 		}
 		if patterns = append(patterns, last...); len(patterns) == 0 {
-			return sourceignore.NewDefaultMatcher(nil, nil).Match(elements, false)
+			return defaults.Match(elements, false)
 		}
 		return sourceignore.NewMatcher(slices.Concat(sourceignore.VCSPatterns(nil), patterns)).Match(elements, false)
 	})

@@ -54,26 +54,19 @@ func (r *run) seeds(e *entry) (out []*step) {
 
 func (r *run) newStep(e *entry, parent *step, controller source.Document) *step {
 	controller.Namespace = cmp.Or(controller.Namespace, r.Namespace)
-	s := &step{run: r, entry: e, parent: parent, controller: controller, object: controller.Ref(), spec: r.specDigest(&controller)}
+	s := &step{run: r, entry: e, parent: parent, controller: controller, object: controller.Ref(), spec: specDigest(&controller)}
 	if parent != nil {
 		s.destination = parent.destination
 	}
 	return s
 }
 
-// specDigest parses each text once, although discovery, the final pass and both revisions ask for it.
-func (r *run) specDigest(doc *source.Document) string {
-	digests := r.out.Summary.specDigests
-	if digest, known := digests.Load(string(doc.Text)); known {
-		return digest.(string)
-	}
+func specDigest(doc *source.Document) string {
 	var resource struct{ Spec any }
 	if doc.Decode(&resource) != nil {
 		resource.Spec = doc.Text
 	}
-	digest := source.Digest(resource.Spec)
-	digests.Store(string(doc.Text), digest)
-	return digest
+	return source.Digest(resource.Spec)
 }
 
 // deploy renders the controllers of the roots, using only the ConfigMaps and sources that the roots deploy.
@@ -217,7 +210,7 @@ func (s *step) reconcileOnce(ctx context.Context) {
 func (s *step) reconcile(ctx context.Context) {
 	s.renderController(ctx)
 	for _, doc := range s.docs {
-		if doc.ID == s.controller.ID && s.specDigest(&doc) != s.spec {
+		if doc.ID == s.controller.ID && specDigest(&doc) != s.spec {
 			updated := s.newStep(s.entry, s.parent, doc)
 			updated.known, updated.claims = s.known, s.claims
 			*s = *updated

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textscan"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helmfile"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
@@ -31,7 +32,7 @@ const helmfileReleaseKind = HelmfileKind + "Release"
 var (
 	helmfilePath = regexp.MustCompile(`helmfile.*\.(ya?ml|gotmpl)$`)
 	helmfileKeys = []string{"releases", "helmfiles", "bases"}
-	helmfileKey  = regexp.MustCompile(`(?m)^(\{\s*)?"?(` + strings.Join(helmfileKeys, "|") + `)"?:`)
+	helmfileKey  = textscan.MustCompile(`(?m)^(\{\s*)?"?(` + strings.Join(helmfileKeys, "|") + `)"?:`)
 	resourceKey  = regexp.MustCompile(`(?m)^(\{\s*)?"?apiVersion"?:`)
 )
 

@@ -3,11 +3,11 @@ package render
 import (
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textscan"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
@@ -147,7 +147,7 @@ func (r *run) valuesOf(i *Installer, isCopied bool) (values []value) {
 	return append(values, value{Content: []any{i.known.Namespace, i.known.Version, files}, at: i.Source})
 }
 
-var variableAssignment = regexp.MustCompile(`(?m)(?:^|\s)(\w+) *(?:[?:]?=|: ) *(\S.*?)\s*(?: #.*)?$`)
+var variableAssignment = textscan.MustCompile(`(?m)(?:^|\s)(\w+) *(?:[?:]?=|: ) *(\S.*?)\s*(?: #.*)?$`)
 
 // assignmentsOf returns the values that a script, or a file that it includes, gives to the variables of a flag.
 func assignmentsOf(p helm.Parameter, script source.Path) (values []value) {
@@ -167,4 +167,4 @@ func assignmentsOf(p helm.Parameter, script source.Path) (values []value) {
 	return values
 }
 
-var includeCommand = regexp.MustCompile(`(?m)^\s*(source|\.|-?include) .*`)
+var includeCommand = textscan.MustCompile(`(?m)^\s*(source|\.|-?include) .*`)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/lib/shell"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textscan"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
@@ -169,7 +170,7 @@ type VersionHint struct {
 	Source  result.Source
 }
 
-var versionMention = regexp.MustCompile(`(?i)istio[_-]?(?:chart[_-]?)?version\b[^\n\d]{0,40}(1\.\d\d\.\d+)|` + // a variable
+var versionMention = textscan.MustCompile(`(?i)istio[_-]?(?:chart[_-]?)?version\b[^\n\d]{0,40}(1\.\d\d\.\d+)|` + // a variable
 	`\bistiod\b[^{}]{0,200}?version[ ="]+(1\.\d\d\.\d+)|` + // a helm command or a Terraform helm_release
 	`\basm-(1-\d\d)["']`) // a revision of the AKS add-on
 

@@ -2,11 +2,11 @@ package render
 
 import (
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textscan"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/resource/release"
@@ -14,8 +14,8 @@ import (
 )
 
 var (
-	testCluster     = regexp.MustCompile(`\bkind(-action| +(create|load))|\bsetup-kind\b|\bk3d\b|\bminikube\b`)
-	istioctlInstall = regexp.MustCompile(`\bistioctl +(?:install|upgrade)\b((?:.*\\\r?\n)*.*)`)
+	testCluster     = textscan.MustCompile(`\bkind(-action| +(create|load))|\bsetup-kind\b|\bk3d\b|\bminikube\b`)
+	istioctlInstall = textscan.MustCompile(`\bistioctl +(?:install|upgrade)\b((?:.*\\\r?\n)*.*)`)
 )
 
 // collectIstioCommands records the flags with which scripts install the parts of Istio that no release of the environment provides.

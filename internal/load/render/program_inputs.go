@@ -2,11 +2,10 @@ package render
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"slices"
 	"strings"
 
-	"github.com/mesh-audit/mesh-audit/internal/load/render/sandbox"
+	"github.com/mesh-audit/mesh-audit/internal/lib/memo"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
@@ -15,37 +14,37 @@ type programInput struct {
 	digest      string // see significantFile
 	definesMesh bool
 	pathWords   []string
+	mentioned   []source.Path // the files that pathWords name
 }
 
-// programInput scans each distinct file once, although init and diff render the same input several times.
+var scannedInputs memo.Table[programInput]
+
+// programInput examines each file once, although many Applications can share it.
 func (r *run) programInput(file source.Path) *programInput {
 	known, found := r.programInputs.Load(file)
 	if found {
 		return known.(*programInput)
 	}
 	text, err := file.Read()
-	var input *programInput
+	var input programInput
 	if err != nil { // an unreadable file names no others
-		input = &programInput{digest: significantFile(file)}
+		input.digest = significantFile(file)
 	} else {
-		type version struct {
-			name    string
-			content [sha256.Size]byte
-		}
-		input = sandbox.Remember(r.Pool, version{file.String(), sha256.Sum256(text)}, func() *programInput {
-			return scanProgramInput(file, text)
-		})
+		input = scannedInputs.Get(memo.KeyOf([]byte(file.String()), text), func() programInput { return scanProgramInput(file, text) })
 	}
-	r.programInputs.Store(file, input)
-	return input
+	for _, at := range existingPaths(file.Dir(), input.pathWords) {
+		input.mentioned = append(input.mentioned, filesBelow(at)...)
+	}
+	r.programInputs.Store(file, &input)
+	return &input
 }
 
-func scanProgramInput(file source.Path, text []byte) *programInput {
+func scanProgramInput(file source.Path, text []byte) programInput {
 	words := pathWords(withoutComments(codeComment.ReplaceAllString(string(text), " ")))
 	for i := range words {
 		words[i] = strings.Clone(words[i]) // the text can then be freed
 	}
-	return &programInput{
+	return programInput{
 		digest:      significantFile(file),
 		definesMesh: bytes.Contains(text, []byte("istio")) || declaresServiceOrTraffic.Match(text),
 		pathWords:   words,
@@ -62,9 +61,7 @@ func (r *run) withMentionedFiles(files []source.Path) (all []source.Path) {
 		}
 		seen[file.Key()] = true
 		all = append(all, file)
-		for _, at := range existingPaths(file.Dir(), r.programInput(file).pathWords) {
-			pending = append(pending, filesBelow(at)...)
-		}
+		pending = append(pending, r.programInput(file).mentioned...)
 	}
 	return all
 }

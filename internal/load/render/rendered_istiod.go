@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/internal/lib/textscan"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
@@ -24,7 +25,7 @@ var verbatimKeys = []string{"meshConfig", "env", "revision", "tag", "ingressGate
 var (
 	jsonKey     = regexp.MustCompile(`"[^"]*":`)
 	settingWord = regexp.MustCompile(`[\w.-]+`)
-	valueLine   = regexp.MustCompile(`\n\s*value:`) // of an environment variable
+	valueLine   = textscan.MustCompile(`\n\s*value:`) // of an environment variable
 )
 
 // wordsOf returns the words in the values of decoded YAML.

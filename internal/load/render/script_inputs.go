@@ -7,13 +7,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/internal/lib/textscan"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 var (
-	applyCommand      = regexp.MustCompile(`.*\b(envsubst|(kubectl|oc) .*\bapply)\b.*`)
+	applyCommand      = textscan.MustCompile(`.*\b(envsubst|(kubectl|oc) .*\bapply)\b.*`)
 	namespaceFlag     = regexp.MustCompile(`\b(?:kubectl|oc)\b[^|;&]*?\s(?:-n|--namespace)[ =]+([^\s|;&]+)`)
 	declaresNamespace = regexp.MustCompile(`\bnamespace"?:`)
 )

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textscan"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
@@ -17,18 +18,18 @@ const helmProgram = `(?:\bhelm\d?|"?(?:\$[{(]?|\{\{ *\.?)(?i:helm\d?_?(?:bin|bin
 
 var (
 	// helmCall captures the indentation, the text before the program, the global flags, the subcommand and its arguments.
-	helmCall = regexp.MustCompile(`(?m)^([ \t]*)([^\n#"']*?)` + helmProgram +
+	helmCall = textscan.MustCompile(`(?m)^([ \t]*)([^\n#"']*?)` + helmProgram +
 		` +((?:-\S+ +(?:\S+ +)?)*?)(upgrade|install|uninstall|un|delete|del) +((?:.*\\\r?\n)*.*)`)
 	dryRun      = regexp.MustCompile(`\s--dry-run(=client|=server|=true)?(\s|$)`)
 	plainPrefix = regexp.MustCompile(`^([-@ ]|sudo|\w+=\S* |\S*/)*$`)
 	// continuedList matches a backslash that joins two commands, as in a Makefile.
-	continuedList = regexp.MustCompile(`(&&|;) *\\(\r?\n)|\\(\r?\n\s*&&)`)
+	continuedList = textscan.MustCompile(`(&&|;) *\\(\r?\n)|\\(\r?\n\s*&&)`)
 	// endsSequence matches the commands after which helm does not run, or uses another cluster.
 	endsSequence    = regexp.MustCompile(`(?im)use-context|kubectx|kube_?con|get-credentials|^exit\b`)
-	shellAssignment = regexp.MustCompile(`(?m)^[ \t]*(?:export +)?(\w+) *[?:]?= *["']?(?:\$\{\w+:?-)?` +
+	shellAssignment = textscan.MustCompile(`(?m)^[ \t]*(?:export +)?(\w+) *[?:]?= *["']?(?:\$\{\w+:?-)?` +
 		`((?:\$[{(]?\w+[})]?/)?[\w./:-]+)\}?["']?[ \t]*$`)
 	shellVariable   = regexp.MustCompile(`\$\{(\w+):?[-=]([^${}]+)\}|\$[{(]?(\w+)[})]?`)
-	arrayAssignment = regexp.MustCompile(`(?ms)^[ \t]*(?:local +)?(\w+)=\((.*?)\)[ \t]*$`)
+	arrayAssignment = textscan.MustCompile(`(?ms)^[ \t]*(?:local +)?(\w+)=\((.*?)\)[ \t]*$`)
 	arrayReference  = regexp.MustCompile(`"?\$\{(\w+)\[@\]\}"?`)
 	// unknownDirectory matches the start of a path that leads to the repository or to the script.
 	unknownDirectory = regexp.MustCompile(`^(\$[^/]*/|\.\.?/)+`)

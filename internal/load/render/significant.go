@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/internal/lib/textscan"
 	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
@@ -19,9 +20,9 @@ func isMeshDocument(doc source.Document) bool {
 
 var (
 	// codeComment matches the start of ytt's code, which YAML parsers read as a comment.
-	codeComment = regexp.MustCompile(`(?m)(^|[ \t])#@([ \t]|\w+/|$)`)
+	codeComment = textscan.MustCompile(`(?m)(^|[ \t])#@([ \t]|\w+/|$)`)
 	// applicationKind matches the manifests and templates of kinds that only an application reads.
-	applicationKind = regexp.MustCompile(
+	applicationKind = textscan.MustCompile(
 		`(?m)^kind: *(ConfigMap|\w*Secret|\w*Role(Binding)?|PersistentVolume\w*|\w+Monitor|PrometheusRule)\s`)
 )
 
@@ -68,8 +69,8 @@ func significantFile(file source.Path) string {
 func mayBeForIstio(file source.Path) bool { return strings.Contains(file.String(), "istio") }
 
 var (
-	ownDirectory  = regexp.MustCompile(`\$\{path\.\w+\}`)
-	interpolation = regexp.MustCompile(`\$\{[^}]*\}|\{\{[^}"]*\}\}|\$\w+`)
+	ownDirectory  = textscan.MustCompile(`\$\{path\.\w+\}`)
+	interpolation = textscan.MustCompile(`\$\{[^}]*\}|\{\{[^}"]*\}\}|\$\w+`)
 	// pathWord matches a word with a dot or slash.
 	pathWord = regexp.MustCompile(`[\w*-]*[./][\w*./-]*\w[/*]*`)
 )

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/internal/lib/textscan"
 	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
@@ -12,9 +13,9 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
-var mayDeployRoutes = regexp.MustCompile(trafficGroups + `|(?m)^kind: *["']?(Application(Set)?|HelmRelease|Kustomization)\b`)
+var mayDeployRoutes = textscan.MustCompile(trafficGroups + `|(?m)^kind: *["']?(Application(Set)?|HelmRelease|Kustomization)\b`)
 
-var definesBackend = regexp.MustCompile(`(?m)^kind: *["']?(\{\{|(Service|Deployment|StatefulSet|DaemonSet|Rollout)\b)`)
+var definesBackend = textscan.MustCompile(`(?m)^kind: *["']?(\{\{|(Service|Deployment|StatefulSet|DaemonSet|Rollout)\b)`)
 
 // describeSkipped records what a release's failed templates might define. The digest then covers only the inputs of those templates,
 // because a comparison sees the effect of the other templates.

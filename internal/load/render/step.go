@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textscan"
 	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
@@ -287,7 +288,7 @@ func (s *step) keepBaseOnFailure() {
 }
 
 // acceptanceFile matches the files that store digests, and so cannot be part of one.
-var acceptanceFile = regexp.MustCompile(`(?m)^kind: AcceptedChange\s`)
+var acceptanceFile = textscan.MustCompile(`(?m)^kind: AcceptedChange\s`)
 
 // inputDigest covers the controller, the paths that it refers to, and the directories.
 func (s *step) inputDigest(dirs ...source.Path) string {

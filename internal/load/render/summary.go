@@ -50,7 +50,6 @@ type Summary struct {
 	contacted      *download.Hosts             // by the builds that may download from any host
 	ignored        []*source.IgnoredManifest   // those that would be deployed
 	legacyFlags    map[string][]helm.Parameter // by release
-	specDigests    *sync.Map                   // by a controller's text
 	skippedInvalid *sync.Map                   // file names, by invalidPart
 	declaredCharts []string                    // see OnlyGainsRelease
 	subdirectories []subdirectory
@@ -83,7 +82,6 @@ type Summary struct {
 
 	helmfiles       map[string]helmfileChoice // by source.Path.Key
 	chartNamespaces map[string]string         // of unreferenced charts, by entry.key
-	referrers       map[string]*referrer      // of plain files, by entry.key
 	scripted        map[string]bool           // the charts that an Installer installs, by source.Path.Key
 	unusedValues    map[string]*step          // the unreferenced charts that were rendered with their defaults, by name
 	placeholders    map[string]bool           // the texts that stand in for secret or missing values

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mesh-audit/mesh-audit/internal/lib/textscan"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/terraform"
@@ -18,7 +19,7 @@ import (
 
 var (
 	variableFile = regexp.MustCompile(`\.tfvars(\.json)?$|terragrunt\.hcl$`)
-	variableFlag = regexp.MustCompile(`(?:-var[ =]+["']?|\bTF_VAR_)([A-Za-z_]\w*) *[=:] *(\S+)`)
+	variableFlag = textscan.MustCompile(`(?:-var[ =]+["']?|\bTF_VAR_)([A-Za-z_]\w*) *[=:] *(\S+)`)
 	// meshResourceType matches the resources of Terraform's Kubernetes provider that requests depend on.
 	meshResourceType = regexp.MustCompile(`^kubernetes_(service|ingress|network_policy|deployment|stateful_set)(_v1)?$`)
 	meshLabel        = regexp.MustCompile(`istio-injection|istio\.io/`)

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/mesh-audit/mesh-audit/internal/lib/textscan"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
@@ -14,8 +15,8 @@ import (
 var (
 	// readsCluster matches the template expressions whose results differ between rendering and a real upgrade.
 	readsCluster   = regexp.MustCompile(`\{\{[^}]*(\blookup\s|\.Release\.(IsUpgrade|IsInstall|Revision))`)
-	meshAPI        = regexp.MustCompile(`(\.istio\.io|gateway\.networking\.k8s\.io)/v`)
-	declaresKind   = regexp.MustCompile(`(?m)^\s*kind:`)
+	meshAPI        = textscan.MustCompile(`(\.istio\.io|gateway\.networking\.k8s\.io)/v`)
+	declaresKind   = textscan.MustCompile(`(?m)^\s*kind:`)
 	templateAction = regexp.MustCompile(`(?s)\{\{.*?\}\}`)
 )
 
@@ -141,7 +142,7 @@ func (e templateEdit) canAffectTraffic() bool {
 	if !isManifest || t.fails() || e.after.fails() || t.release.step.excludes(t.file) {
 		return false
 	}
-	mentions := func(pattern *regexp.Regexp) bool { return e.before.mentions(pattern) || e.after.mentions(pattern) }
+	mentions := func(pattern *textscan.Regexp) bool { return e.before.mentions(pattern) || e.after.mentions(pattern) }
 	if t.isOff() {
 		return mentions(mayDeployRoutes) || mentions(definesBackend) || !mentions(declaresKind)
 	}

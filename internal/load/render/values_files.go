@@ -32,8 +32,8 @@ func (s *step) findValuesFiles() {
 	_ = defaults.MergeFile(chart.Join("values.yaml")) // a chart does not need defaults
 	consider := func(file source.Path) {
 		var values helm.Values
-		if !IsManifestName(file.Base()) || values.MergeFile(file) != nil || values.Merged["apiVersion"] != nil ||
-			!isValuesFile(file, chart, values.Merged, defaults.Merged) {
+		keys := s.valuesKeys(file)
+		if keys == nil || !isValuesFile(file, chart, keys, defaults.Merged) || values.MergeFile(file) != nil {
 			return
 		}
 		s.valuesTexts[file.String()] = values.Files[0].Text
@@ -64,6 +64,20 @@ func (s *step) findValuesFiles() {
 	}
 }
 
+// valuesKeys returns the top-level keys of a file that might have Helm values, or nil. It reads the file once for all charts.
+func (r *run) valuesKeys(file source.Path) (keys []string) {
+	known, found := r.keysOfValuesFiles.Load(file)
+	if found {
+		return known.([]string)
+	}
+	var values helm.Values
+	if IsManifestName(file.Base()) && values.MergeFile(file) == nil && values.Merged["apiVersion"] == nil {
+		keys = slices.AppendSeq([]string{}, maps.Keys(values.Merged))
+	}
+	r.keysOfValuesFiles.Store(file, keys)
+	return keys
+}
+
 // isNewEnvironment reports an added values file that neither replaces nor extends another, as values-prod-eu.yaml extends values-prod.yaml.
 // Nothing ran with such a file, so it loses no request.
 func (s *step) isNewEnvironment(name string) bool {
@@ -79,9 +93,9 @@ func (s *step) isNewEnvironment(name string) bool {
 
 // isValuesFile compares a file's top-level keys with a chart's defaults. Many other files have a key such as "service",
 // so one shared key is enough only if the file's path also suggests Helm values.
-func isValuesFile(file, chart source.Path, values, defaults map[string]any) bool {
+func isValuesFile(file, chart source.Path, keys []string, defaults map[string]any) bool {
 	shared := 0
-	for key := range values {
+	for _, key := range keys {
 		if _, ok := defaults[key]; ok && key != "name" && key != "env" && key != "version" {
 			shared++
 		}
@@ -90,7 +104,7 @@ func isValuesFile(file, chart source.Path, values, defaults map[string]any) bool
 		return shared > 0 || strings.Contains(file.Base(), "values")
 	}
 	suggestive := valuesPath.MatchString(file.String()) || strings.Contains(file.Base(), chart.Base())
-	return shared > 0 && suggestive || 2*shared > len(values)
+	return shared > 0 && suggestive || 2*shared > len(keys)
 }
 
 var valuesPath = regexp.MustCompile(`(?i)values|helm|overrides|\b(envs|environments|prod|production|staging)\b`)

@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/mesh-audit/mesh-audit/internal/lib/textscan"
 )
 
 const (
@@ -165,19 +167,18 @@ func MaskExpression(expression string) string {
 	return maskLiterals(expression, func(literal string) string { return m.segments(literal) })
 }
 
+// finder is a regular expression of package regexp or textscan.
+type finder interface {
+	FindAllStringSubmatchIndex(text string, n int) [][]int
+}
+
 // replaceGroups replaces the last group of each match. edit receives all groups.
-func replaceGroups(pattern *regexp.Regexp, text string, edit func(groups []string) string) string {
+func replaceGroups(pattern finder, text string, edit func(groups []string) string) string {
 	var out strings.Builder
 	done := 0
 	for _, at := range pattern.FindAllStringSubmatchIndex(text, -1) {
-		groups := make([]string, len(at)/2)
-		for i := range groups {
-			if at[2*i] >= 0 {
-				groups[i] = text[at[2*i]:at[2*i+1]]
-			}
-		}
 		out.WriteString(text[done:at[len(at)-2]])
-		out.WriteString(edit(groups))
+		out.WriteString(edit(textscan.Groups(text, at)))
 		done = at[len(at)-1]
 	}
 	if done == 0 {

@@ -4,12 +4,14 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/mesh-audit/mesh-audit/internal/lib/textscan"
 )
 
 // This file masks Lua scripts and CEL expressions. It edits only the inside of strings and comments, so the code stays valid.
 
 var (
-	luaCode = regexp.MustCompile(`\bfunction(\s+[\w.:]+)?\s*\(|(?m)^\s*local \w+`)
+	luaCode = textscan.MustCompile(`\bfunction(\s+[\w.:]+)?\s*\(|(?m)^\s*local \w+`)
 	// scriptToken has a group for the text of each form of comment, and then for that of each form of string.
 	scriptToken = regexp.MustCompile(`(?s)--\[\[(.*?)\]\]|--\[=+\[(.*?)\]=+\]|--([^\n]*)|` +
 		`\[\[(.*?)\]\]|\[=+\[(.*?)\]=+\]|"((?:[^"\\\n]|\\.)*)"|'((?:[^'\\\n]|\\.)*)'|\w+|[=~!]=|\.\.|&&|\|\||\S`)

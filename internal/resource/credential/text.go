@@ -4,20 +4,22 @@ import (
 	"encoding/json"
 	"regexp"
 	"strings"
+
+	"github.com/mesh-audit/mesh-audit/internal/lib/textscan"
 )
 
 var (
 	// These match a name and its literal, in forms such as `name = "…"`, `get("name") == "…"` and `add("name", "…")`.
-	quotedAssignments = []*regexp.Regexp{
-		regexp.MustCompile(`([A-Za-z_][\w.-]*)["'\])]*\s*(?:[=~!]=|[=:,])\s*"((?:[^"\\\n]|\\.){6,})`),
-		regexp.MustCompile(`([A-Za-z_][\w.-]*)["'\])]*\s*(?:[=~!]=|[=:,])\s*'((?:[^'\\\n]|\\.){6,})`),
-		regexp.MustCompile(`([\w.-]+)\\"\s*:\s*\\"([^"\\]{6,})`), // JSON in a string
+	quotedAssignments = []*textscan.Regexp{
+		textscan.MustCompile(`([A-Za-z_][\w.-]*)["'\])]*\s*(?:[=~!]=|[=:,])\s*"((?:[^"\\\n]|\\.){6,})`),
+		textscan.MustCompile(`([A-Za-z_][\w.-]*)["'\])]*\s*(?:[=~!]=|[=:,])\s*'((?:[^'\\\n]|\\.){6,})`),
+		textscan.MustCompile(`([\w.-]+)\\"\s*:\s*\\"([^"\\]{6,})`), // JSON in a string
 	}
-	bareAssignment = regexp.MustCompile(`([A-Za-z_][\w.-]*)(=|: +)((?:(?i:bearer|basic|token|apikey) )?[^\s"',;&{}\[\]=][^\s"',;&{}\[\]]*)`)
+	bareAssignment = textscan.MustCompile(`([A-Za-z_][\w.-]*)(=|: +)((?:(?i:bearer|basic|token|apikey) )?[^\s"',;&{}\[\]=][^\s"',;&{}\[\]]*)`)
 	// markedSecret matches what follows an authentication scheme, or the user in an htpasswd file.
-	markedSecret = regexp.MustCompile(`(?:\b(?:[Bb]earer|Basic) |:\{SHA\})([\w+/=.~-]+)`)
-	dsnPassword  = regexp.MustCompile(`^[\w.-]+:([^\s"']+)@tcp\(`)
-	privateKey   = regexp.MustCompile(`(?s)-----BEGIN [A-Z ]*PRIVATE KEY-----(.*?)-----END`)
+	markedSecret = textscan.MustCompile(`(?:\b(?:[Bb]earer|Basic) |:\{SHA\})([\w+/=.~-]+)`)
+	dsnPassword  = textscan.MustCompile(`^[\w.-]+:([^\s"']+)@tcp\(`)
+	privateKey   = textscan.MustCompile(`(?s)-----BEGIN [A-Z ]*PRIVATE KEY-----(.*?)-----END`)
 )
 
 // text masks the credentials in a string that can be a script, a document or a URL.

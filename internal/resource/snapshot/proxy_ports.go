@@ -1,27 +1,25 @@
 package snapshot
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/mesh-audit/mesh-audit/internal/lib/textscan"
 )
 
 // localProxyAddress matches the sidecar's admin, agent, health and metrics ports, in a URL or as arguments of a program such as nc.
-var localProxyAddress = regexp.MustCompile(`(?:localhost|127\.0\.0\.1|0\.0\.0\.0|::1\]?)[:/ ]+(15000|15020|15021|15090)\b`)
+var localProxyAddress = textscan.MustCompile(`(?:localhost|127\.0\.0\.1|0\.0\.0\.0|::1\]?)[:/ ]+(15000|15020|15021|15090)\b`)
 
 // proxyPortIn returns the first port of the local sidecar that a text connects to, or 0.
 func proxyPortIn(text string) int {
-	if !strings.Contains(text, "150") {
+	matches := localProxyAddress.FindAllStringSubmatch(text, 1)
+	if matches == nil {
 		return 0
 	}
-	match := localProxyAddress.FindStringSubmatch(text)
-	if match == nil {
-		return 0
-	}
-	port, _ := strconv.Atoi(match[1]) // the pattern matches only numbers
+	port, _ := strconv.Atoi(matches[0][1]) // the pattern matches only numbers
 	return port
 }
 

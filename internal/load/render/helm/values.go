@@ -3,6 +3,7 @@ package helm
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"path"
@@ -15,6 +16,7 @@ import (
 	"helm.sh/helm/v4/pkg/strvals"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/memo"
 	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
@@ -52,20 +54,37 @@ func (v *Values) Merge(values map[string]any) { v.Merged = loader.MergeMaps(v.Me
 
 var errorLine = regexp.MustCompile(`\bline \d+`)
 
-// MergeText adds values from YAML.
-func (v *Values) MergeText(from result.Source, text []byte) error {
-	if err := source.CheckNesting(from.File, text); err != nil {
-		return err
+type parsedValues struct {
+	asJSON []byte // smaller than the maps, and each caller needs its own
+	digest string
+	err    error
+}
+
+var parseValues = memo.Func(func(text []byte) parsedValues {
+	if source.CheckNesting("", text) != nil {
+		return parsedValues{err: source.ErrTooDeep}
 	}
 	values, err := loader.LoadValues(bytes.NewReader(text))
-	if err != nil { // the parser's message can quote values
-		if line := errorLine.FindString(err.Error()); line != "" {
+	asJSON, _ := json.Marshal(values) // Helm decoded them from JSON
+	return parsedValues{asJSON, source.Digest(values), err}
+})
+
+// MergeText adds values from YAML.
+func (v *Values) MergeText(from result.Source, text []byte) error {
+	parsed := parseValues(text)
+	if errors.Is(parsed.err, source.ErrTooDeep) {
+		return source.CheckNesting(from.File, text) // it has the location
+	}
+	if parsed.err != nil { // the parser's message can quote values
+		if line := errorLine.FindString(parsed.err.Error()); line != "" {
 			return fmt.Errorf("%s: invalid YAML in %s of the Helm values", from, line)
 		}
 		return fmt.Errorf("%s: the Helm values are not a valid YAML mapping", from)
 	}
+	var values map[string]any
+	_ = json.Unmarshal(parsed.asJSON, &values) // it encodes such a map
 	v.Merge(values)
-	v.Files = append(v.Files, ValuesFile{Source: from, Digest: source.Digest(values)})
+	v.Files = append(v.Files, ValuesFile{Source: from, Digest: parsed.digest})
 	return nil
 }
 

@@ -56,14 +56,6 @@ type Pool struct {
 	responses map[[sha256.Size]byte]func() (json.RawMessage, error)
 	runs      map[string]int
 	portable  map[string]bool // the tasks whose processes another pool can use
-
-	remembered sync.Map // see Remember
-}
-
-// Remember is Run for work that needs no child process. It computes the result once for each key, which must be comparable.
-func Remember[Key comparable, Out any](pool *Pool, key Key, compute func() Out) Out {
-	once, _ := pool.remembered.LoadOrStore(key, sync.OnceValue(compute))
-	return once.(func() Out)()
 }
 
 // Run returns the task's result. A pool runs identical requests only once.

@@ -2,11 +2,12 @@ package source
 
 import (
 	"bytes"
-	"regexp"
+
+	"github.com/mesh-audit/mesh-audit/internal/lib/textscan"
 )
 
 var (
-	crdKind   = regexp.MustCompile(`(?m)^kind: *["']?CustomResourceDefinition["']?\s*$`)
+	crdKind   = textscan.MustCompile(`(?m)^kind: *["']?CustomResourceDefinition["']?\s*$`)
 	schemaKey = []byte("openAPIV3Schema:")
 )
 

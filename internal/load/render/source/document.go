@@ -14,6 +14,7 @@ import (
 	sigsyaml "sigs.k8s.io/yaml"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/memo"
 )
 
 // ID identifies a Kubernetes resource.
@@ -64,11 +65,28 @@ func (d *Document) Ref() result.Ref {
 
 // Decode fills a value that has JSON field names, as the Kubernetes tools do.
 func (d *Document) Decode(into any) error {
-	if CheckNesting("", d.Text) != nil {
+	converted := toJSON(d.Text)
+	if converted.isTooDeep {
 		return ErrTooDeep
 	}
-	return sigsyaml.Unmarshal(d.Text, into)
+	if json.Unmarshal(converted.text, into) == nil {
+		return nil
+	}
+	return sigsyaml.Unmarshal(d.Text, into) // it also accepts a number or Boolean for a string
 }
+
+type jsonDocument struct {
+	text      []byte // nil if the YAML is invalid
+	isTooDeep bool
+}
+
+var toJSON = memo.Func(func(text []byte) jsonDocument {
+	if CheckNesting("", text) != nil {
+		return jsonDocument{isTooDeep: true}
+	}
+	converted, _ := sigsyaml.YAMLToJSON(text) // Decode reports the error
+	return jsonDocument{text: converted}
+})
 
 // Split returns the documents of a text. A List is replaced by its items.
 func Split(file string, text []byte) []Document {
@@ -107,28 +125,43 @@ func Cut(file string, text []byte) []Document {
 
 // Identify parses the document and returns it with its ID, or returns its items if it is a List.
 func (d Document) Identify() []Document {
-	var root yaml.Node
-	decoder := yaml.NewDecoder(bytes.NewReader(d.Text))
-	if d.Invalid = decoder.Decode(&root) != nil || !errors.Is(decoder.Decode(&yaml.Node{}), io.EOF); d.Invalid || len(root.Content) == 0 {
-		d.ID = ID{}
-		return []Document{d}
-	}
-	top := root.Content[0]
-	d.ID = idOf(top)
-	items := field(top, "items").Content
+	parsed := outlineOf(d.Text)
+	d.ID, d.Invalid = parsed.id, parsed.isInvalid
 	var list struct{ Items []json.RawMessage }
-	if d.Kind != "List" || d.Decode(&list) != nil || len(list.Items) != len(items) {
+	if d.Kind != "List" || d.Decode(&list) != nil || len(list.Items) != len(parsed.items) {
 		return []Document{d}
 	}
-	out := make([]Document, len(items))
-	for i, item := range items {
-		out[i] = Document{ID: idOf(item), Text: list.Items[i], Source: d.Source}
+	out := make([]Document, len(parsed.items))
+	for i, item := range parsed.items {
+		out[i] = Document{ID: item.id, Text: list.Items[i], Source: d.Source}
 		if d.Verbatim {
-			out[i].Source.Line += item.Line - 1
+			out[i].Source.Line += item.line - 1
 		}
 	}
 	return out
 }
+
+// outline is the part of a parsed document, or of a List's item, that identifies it.
+type outline struct {
+	id        ID
+	isInvalid bool
+	line      int // of an item, within its document
+	items     []outline
+}
+
+var outlineOf = memo.Func(func(text []byte) (out outline) {
+	var root yaml.Node
+	decoder := yaml.NewDecoder(bytes.NewReader(text))
+	out.isInvalid = decoder.Decode(&root) != nil || !errors.Is(decoder.Decode(&yaml.Node{}), io.EOF)
+	if out.isInvalid || len(root.Content) == 0 {
+		return out
+	}
+	out.id = idOf(root.Content[0])
+	for _, item := range field(root.Content[0], "items").Content {
+		out.items = append(out.items, outline{id: idOf(item), line: item.Line})
+	}
+	return out
+})
 
 func idOf(node *yaml.Node) ID {
 	group, _, hasGroup := strings.Cut(field(node, "apiVersion").Value, "/")
@@ -150,39 +183,6 @@ func field(node *yaml.Node, key string) *yaml.Node {
 		}
 	}
 	return &yaml.Node{}
-}
-
-// maxAliasedNodes is the number of values that the aliases of one document may expand to.
-const maxAliasedNodes = 200_000
-
-// CheckAliases rejects a text whose YAML aliases expand to too many values. Kustomize expands them without a limit.
-func CheckAliases(file string, text []byte) error {
-	for _, doc := range Cut(file, text) {
-		var root yaml.Node
-		budget := maxAliasedNodes
-		if bytes.ContainsRune(doc.Text, '&') && bytes.ContainsRune(doc.Text, '*') && yaml.Unmarshal(doc.Text, &root) == nil &&
-			!expandsWithin(&root, false, &budget) {
-			return fmt.Errorf("%s: YAML aliases expand to more than %d values", doc.Source, maxAliasedNodes)
-		}
-	}
-	return nil
-}
-
-func expandsWithin(node *yaml.Node, aliased bool, budget *int) bool {
-	if aliased {
-		if *budget--; *budget < 0 {
-			return false
-		}
-	}
-	if node.Alias != nil {
-		return expandsWithin(node.Alias, true, budget)
-	}
-	for _, child := range node.Content {
-		if !expandsWithin(child, aliased, budget) {
-			return false
-		}
-	}
-	return true
 }
 
 // Digest returns a hash of the JSON encoding of the values.
