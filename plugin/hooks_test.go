@@ -121,9 +121,12 @@ func TestEarlyJobSeesTheBase(t *testing.T) {
 		"all containers gain a variable": {base: deployed, head: strings.ReplaceAll(deployed, "env: [", searchURL) + search},
 		"only the Job gains it":          {base: deployed, head: strings.Replace(deployed, "env: [", searchURL, 1) + search, status: breaks},
 		"the database moves":             {base: deployed, head: strings.ReplaceAll(deployed, "db.vendor", "sql.provider"), status: breaks},
-		"later Job":                      {head: asHelmHook(migrationJob, "post-upgrade", "0") + entry},
-		"PreSync":                        {head: preSync + entry, usesArgo: true, status: breaks},
-		"PostSync":                       {head: asArgoHook(migrationJob, "PostSync", "0") + entry, usesArgo: true},
+		"it moves to a new variable": {
+			base: deployed, head: strings.NewReplacer("db.vendor", "sql.provider", "DB_URL", "SQL_URL").Replace(deployed), status: breaks,
+		},
+		"later Job": {head: asHelmHook(migrationJob, "post-upgrade", "0") + entry},
+		"PreSync":   {head: preSync + entry, usesArgo: true, status: breaks},
+		"PostSync":  {head: asArgoHook(migrationJob, "PostSync", "0") + entry, usesArgo: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			base, head := hookRepository(t, c.base, c.usesArgo), hookRepository(t, c.head, c.usesArgo)
