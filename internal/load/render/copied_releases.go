@@ -47,9 +47,7 @@ func (r *run) compareWithSettings(ctx context.Context, installer *Installer) (is
 	installed := installedChart{first: *installer}
 	for _, name := range slices.Sorted(maps.Keys(installer.Variants)) {
 		variant := installer.Variants[name]
-		if slices.ContainsFunc(r.entries, func(e *entry) bool {
-			return e.declares(variant) && (e.hasValuesOf(variant.Release) || r.rendersAlike(ctx, e, variant.Release))
-		}) {
+		if r.isCopied(ctx, variant) {
 			installer = variant
 			break
 		}

@@ -49,11 +49,16 @@ var (
 
 // noteTooling remembers a file that might install charts.
 func (r *run) noteTooling(at, top source.Path) {
-	name := at.From(at.Root())
-	if (scriptPath.MatchString(name) || infrastructurePath.MatchString(name) || at.Base() == "zarf.yaml" ||
-		skaffoldName.MatchString(at.Base())) && !r.excluded(top, at) && !isBelowAny(at, testDirectories) && !isBelowAny(at, sampleDirectories) {
+	if isTooling(at) && !r.excluded(top, at) {
 		r.tooling = append(r.tooling, at)
 	}
+}
+
+func isTooling(at source.Path) bool {
+	name := at.From(at.Root())
+	isKnownName := at.Base() == "zarf.yaml" || skaffoldName.MatchString(at.Base())
+	mayInstall := isKnownName || scriptPath.MatchString(name) || infrastructurePath.MatchString(name)
+	return mayInstall && !isBelowAny(at, testDirectories) && !isBelowAny(at, sampleDirectories)
 }
 
 // findInstallers reports only the first command that installs each release of a chart that was found in a directory.
@@ -65,17 +70,22 @@ func (r *run) findInstallers(ctx context.Context) (out []Installer) {
 		}
 	}
 	modules, needsReleases := map[source.Path]bool{}, len(charts)+len(r.Releases) > 0 || r.survey != nil
+	outside := r.changedOutsideTooling()
 	// Scripts for CI come last, because they often only reinstall a chart.
-	for _, file := range slices.SortedStableFunc(slices.Values(r.tooling), func(a, b source.Path) int {
+	for _, file := range slices.SortedStableFunc(slices.Values(slices.Concat(r.tooling, outside)), func(a, b source.Path) int {
 		return falseFirst(isTestPath(a), isTestPath(b))
 	}) {
 		if !needsReleases && file.Base() != "zarf.yaml" {
 			continue
 		}
 		text, _ := file.Read() // the file is only a hint
+		isOutside, charts := slices.Contains(outside, file), charts
+		if isOutside {
+			charts = r.declaredCharts()
+		}
 		var found []Installer
 		switch {
-		case file.Base() == "zarf.yaml":
+		case file.Base() == "zarf.yaml" && !isOutside:
 			out = append(out, Installer{
 				Tool: "Zarf", Source: result.Source{File: file.String()}, namespaces: zarfNamespaces(file, text),
 				Command: "zarf dev inspect manifests " + shell.Quote(file.Dir().String()),
@@ -86,6 +96,9 @@ func (r *run) findInstallers(ctx context.Context) (out []Installer) {
 			found = scriptInstallers(file, string(text), charts)
 		case bytes.Contains(text, []byte("helm_release")) && !modules[file.Dir()]:
 			found, modules[file.Dir()] = r.terraformInstallers(ctx, file.Dir(), charts), true
+		}
+		if isOutside {
+			found = slices.DeleteFunc(found, func(installer Installer) bool { return !r.isCopied(ctx, &installer) })
 		}
 		if len(found) > 0 && !infrastructurePath.MatchString(file.Base()) && isIgnoredByGit(ctx, file) {
 			continue

@@ -24,6 +24,9 @@ func Pair(tree, other fs.FS, submodules []string) *PairedTree {
 // Same reports whether everything that was read so far is equal in both revisions.
 func (p *PairedTree) Same() bool { return !p.differs.Load() }
 
+// Sides returns both revisions. Reading them records nothing.
+func (p *PairedTree) Sides() []fs.FS { return []fs.FS{p.tree, p.other} }
+
 func readPaired[T any](p *PairedTree, name string, read func(fs.FS, string) (T, error), equal func(a, b T) bool) (T, error) {
 	value, err := read(p.tree, name)
 	if !p.Same() {

@@ -1,0 +1,57 @@
+package render
+
+import (
+	"bytes"
+	"context"
+	"io/fs"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+)
+
+// The settings can repeat a release of a script, Skaffold file or Terraform module that is outside the environment's paths.
+// Such a file can also install other environments, so only the commands that the settings repeat belong to this one.
+
+// changedOutsideTooling returns the changed files outside the environment's paths that might install a declared release.
+func (r *run) changedOutsideTooling() (files []source.Path) {
+	if len(r.Releases) == 0 {
+		return nil
+	}
+	names, _ := r.out.Summary.gitChanges()
+	root := source.Open(r.Tree, ".").Root()
+	excluded := Exemption{Patterns: r.Exclude, Directories: r.Filenames}
+	for _, name := range names {
+		file := root.Join(name)
+		isInside := slices.ContainsFunc(r.tooling, func(known source.Path) bool { return known.Key() == file.Key() })
+		if !isInside && isTooling(file) && !excluded.covers(file) && r.mentionsHelm(name) {
+			files = append(files, file)
+		}
+	}
+	return files
+}
+
+// mentionsHelm reads both revisions directly, so that an unrelated script does not make the environment count as changed.
+func (r *run) mentionsHelm(name string) bool {
+	paired, isPaired := r.Tree.(interface{ Sides() []fs.FS })
+	return !isPaired || slices.ContainsFunc(paired.Sides(), func(tree fs.FS) bool {
+		text, _ := source.Open(tree, name).Read() // only one revision might have the file
+		return bytes.Contains(bytes.ToLower(text), []byte("helm"))
+	})
+}
+
+// declaredCharts returns the directories that the releases of the settings might refer to.
+func (r *run) declaredCharts() (charts []source.Path) {
+	for _, e := range r.entries {
+		if e.kind == releaseEntry && e.path.Join(e.release.Chart).IsDir() {
+			charts = append(charts, e.path.Join(e.release.Chart))
+		}
+	}
+	return charts
+}
+
+// isCopied reports whether the settings have an installer's release, with values that give the same resources.
+func (r *run) isCopied(ctx context.Context, installer *Installer) bool {
+	return slices.ContainsFunc(r.entries, func(e *entry) bool {
+		return e.declares(installer) && (e.hasValuesOf(installer.Release) || r.rendersAlike(ctx, e, installer.Release))
+	})
+}
