@@ -109,6 +109,9 @@ func TestEarlyJobSeesTheBase(t *testing.T) {
 	entry := strings.Replace(hookEntry, "HOOK", "", 1)
 	early, preSync := asHelmHook(migrationJob, "pre-upgrade", "0"), asArgoHook(migrationJob, "PreSync", "0")
 	const searchURL = "env: [{name: SEARCH_URL, value: 'http://search'}, "
+	const reportsURL = "env: [{name: REPORTS_URL, value: 'postgres://pg.reports.example:5432/x'}, "
+	provider := strings.NewReplacer("name: db,", "name: sql,", "db.vendor", "sql.provider").Replace(entry)
+	reports := strings.NewReplacer("name: db,", "name: pg,", "db.vendor", "pg.reports").Replace(entry)
 	search, deployed := appWithService("shop/search"), early+databaseClient+entry
 	for name, c := range map[string]struct {
 		base, head string
@@ -123,6 +126,10 @@ func TestEarlyJobSeesTheBase(t *testing.T) {
 		"the database moves":             {base: deployed, head: strings.ReplaceAll(deployed, "db.vendor", "sql.provider"), status: breaks},
 		"it moves to a new variable": {
 			base: deployed, head: strings.NewReplacer("db.vendor", "sql.provider", "DB_URL", "SQL_URL").Replace(deployed), status: breaks,
+		},
+		"it moves while all gain a variable": {
+			base: deployed + provider,
+			head: strings.NewReplacer("db.vendor", "sql.provider", "env: [", reportsURL).Replace(early+databaseClient) + entry + provider + reports,
 		},
 		"later Job": {head: asHelmHook(migrationJob, "post-upgrade", "0") + entry},
 		"PreSync":   {head: preSync + entry, usesArgo: true, status: breaks},

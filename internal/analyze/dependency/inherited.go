@@ -4,19 +4,21 @@ import "k8s.io/apimachinery/pkg/util/sets"
 
 // Inherited returns the addresses that an existing Job gains in a new setting, together with another application.
 // Charts often give every container the same variables, so such an address does not show that the Job uses it.
-// A setting is not new if it takes over from a destination with the same port, as when a variable is renamed.
+// A setting is not new if a removed setting had another host with the same port, because it was then probably renamed.
 func Inherited(base, head *Index, isJob func(Client) bool) (inherited []Record) {
 	isNew, replaced := newSince(base, head), base.settingsMissingIn(head)
 	ofOthers := sets.New[destination]()
 	kept, moved := sets.New[destination](), sets.New[destination]()
+	settings := sets.New[setting]()
 	for _, r := range head.namedPointers() {
 		kept.Insert(head.destinationOf(r))
+		settings.Insert(head.settingOf(*r))
 		if !isJob(r.Client) && isNew(*r) {
 			ofOthers.Insert(nameInNamespace(r))
 		}
 	}
 	for _, r := range base.namedPointers() {
-		if !kept.Has(base.destinationOf(r)) {
+		if !kept.Has(base.destinationOf(r)) && !settings.Has(base.settingOf(*r)) {
 			moved.Insert(base.withoutHost(r))
 		}
 	}

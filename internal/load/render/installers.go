@@ -70,7 +70,7 @@ func (r *run) findInstallers(ctx context.Context) (out []Installer) {
 		}
 	}
 	modules, needsReleases := map[source.Path]bool{}, len(charts)+len(r.Releases) > 0 || r.survey != nil
-	outside := r.changedOutsideTooling()
+	outside := r.outsideTooling()
 	// Scripts for CI come last, because they often only reinstall a chart.
 	for _, file := range slices.SortedStableFunc(slices.Values(slices.Concat(r.tooling, outside)), func(a, b source.Path) int {
 		return falseFirst(isTestPath(a), isTestPath(b))

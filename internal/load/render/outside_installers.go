@@ -12,22 +12,34 @@ import (
 // The settings can repeat a release of a script, Skaffold file or Terraform module that is outside the environment's paths.
 // Such a file can also install other environments, so only the commands that the settings repeat belong to this one.
 
-// changedOutsideTooling returns the changed files outside the environment's paths that might install a declared release.
-func (r *run) changedOutsideTooling() (files []source.Path) {
-	if len(r.Releases) == 0 {
+// outsideTooling returns the files outside the environment's paths that might install a declared release, if one of them changed.
+// The unchanged ones are included, because they can have the same command.
+func (r *run) outsideTooling() (files []source.Path) {
+	changed, _ := r.out.Summary.gitChanges()
+	if len(r.Releases) == 0 || len(changed) == 0 {
 		return nil
 	}
-	names, _ := r.out.Summary.gitChanges()
 	root := source.Open(r.Tree, ".").Root()
 	excluded := Exemption{Patterns: r.Exclude, Directories: r.Filenames}
-	for _, name := range names {
-		file := root.Join(name)
-		isInside := slices.ContainsFunc(r.tooling, func(known source.Path) bool { return known.Key() == file.Key() })
-		if !isInside && isTooling(file) && !excluded.covers(file) && r.mentionsHelm(name) {
+	isOutside := func(file source.Path) bool {
+		isSame := func(inside source.Path) bool { return inside.Key() == file.Key() }
+		return isTooling(file) && !slices.ContainsFunc(r.tooling, isSame) && !excluded.covers(file)
+	}
+	if !slices.ContainsFunc(changed, func(name string) bool { return isOutside(root.Join(name)) && r.mentionsHelm(name) }) {
+		return nil
+	}
+	_ = root.Walk(func(file source.Path, isDir bool) bool { // the files are only hints
+		if !isDir && isOutside(file) && !runsTests(file) {
 			files = append(files, file)
 		}
-	}
+		return !slices.Contains(testDirectories, file.Base())
+	})
 	return files
+}
+
+func runsTests(script source.Path) bool {
+	text, _ := script.Read() // an unreadable file installs nothing
+	return testScriptName.MatchString(script.Base()) || testCluster.MatchString(withoutComments(string(text)))
 }
 
 // mentionsHelm reads both revisions directly, so that an unrelated script does not make the environment count as changed.
