@@ -109,9 +109,11 @@ func TestEarlyJobSeesTheBase(t *testing.T) {
 	entry := strings.Replace(hookEntry, "HOOK", "", 1)
 	early, preSync := asHelmHook(migrationJob, "pre-upgrade", "0"), asArgoHook(migrationJob, "PreSync", "0")
 	const searchURL = "env: [{name: SEARCH_URL, value: 'http://search'}, "
-	const reportsURL = "env: [{name: REPORTS_URL, value: 'postgres://pg.reports.example:5432/x'}, "
-	provider := strings.NewReplacer("name: db,", "name: sql,", "db.vendor", "sql.provider").Replace(entry)
-	reports := strings.NewReplacer("name: db,", "name: pg,", "db.vendor", "pg.reports").Replace(entry)
+	const reportsURL = "env: [{name: REPORTS_URL, value: 'postgres://pg:5432/x'}, "
+	database := func(name string) string {
+		return meshtest.Workload{Name: "shop/" + name}.String() +
+			meshtest.Object("Service", "shop/"+name, "selector: {app: "+name+"}, ports: [{name: tcp, port: 5432}]")
+	}
 	search, deployed := appWithService("shop/search"), early+databaseClient+entry
 	for name, c := range map[string]struct {
 		base, head string
@@ -128,8 +130,9 @@ func TestEarlyJobSeesTheBase(t *testing.T) {
 			base: deployed, head: strings.NewReplacer("db.vendor", "sql.provider", "DB_URL", "SQL_URL").Replace(deployed), status: breaks,
 		},
 		"it moves while all gain a variable": {
-			base: deployed + provider,
-			head: strings.NewReplacer("db.vendor", "sql.provider", "env: [", reportsURL).Replace(early+databaseClient) + entry + provider + reports,
+			base: deployed + database("sql"),
+			head: strings.NewReplacer("db.vendor.example", "sql", "env: [", reportsURL).Replace(early+databaseClient) +
+				entry + database("sql") + database("pg"),
 		},
 		"later Job": {head: asHelmHook(migrationJob, "post-upgrade", "0") + entry},
 		"PreSync":   {head: preSync + entry, usesArgo: true, status: breaks},
