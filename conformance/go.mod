@@ -120,6 +120,8 @@ require (
 	github.com/mattn/go-colorable v0.1.14 // indirect
 	github.com/mattn/go-isatty v0.0.22 // indirect
 	github.com/mattn/go-runewidth v0.0.17 // indirect
+	github.com/mesh-audit/mesh-audit/internal/lib/memo v0.0.0 // indirect
+	github.com/mesh-audit/mesh-audit/internal/lib/textscan v0.0.0 // indirect
 	github.com/mitchellh/copystructure v1.2.0 // indirect
 	github.com/mitchellh/go-wordwrap v1.0.1 // indirect
 	github.com/mitchellh/reflectwalk v1.0.2 // indirect
@@ -225,3 +227,7 @@ replace github.com/mesh-audit/mesh-audit/internal/results/xdslist => ./internal/
 replace github.com/mesh-audit/mesh-audit/internal/resource/credential => ./internal/credential
 
 replace github.com/mesh-audit/mesh-audit/internal/lib/protofields => ./internal/protofields
+
+replace github.com/mesh-audit/mesh-audit/internal/lib/textscan => ./internal/textscan
+
+replace github.com/mesh-audit/mesh-audit/internal/lib/memo => ./internal/memo

@@ -106,6 +106,8 @@ require (
 	github.com/lestrrat-go/option v1.0.1 // indirect
 	github.com/mattfenwick/collections v0.3.2 // indirect
 	github.com/mattn/go-runewidth v0.0.27 // indirect
+	github.com/mesh-audit/mesh-audit/internal/lib/memo v0.0.0 // indirect
+	github.com/mesh-audit/mesh-audit/internal/lib/textscan v0.0.0 // indirect
 	github.com/mitchellh/copystructure v1.2.0 // indirect
 	github.com/mitchellh/reflectwalk v1.0.2 // indirect
 	github.com/moby/spdystream v0.5.1 // indirect
@@ -188,3 +190,7 @@ replace github.com/mesh-audit/mesh-audit/internal/results/xdslist => ./internal/
 replace github.com/mesh-audit/mesh-audit/internal/resource/credential => ./internal/credential
 
 replace github.com/mesh-audit/mesh-audit/internal/lib/protofields => ./internal/protofields
+
+replace github.com/mesh-audit/mesh-audit/internal/lib/textscan => ./internal/textscan
+
+replace github.com/mesh-audit/mesh-audit/internal/lib/memo => ./internal/memo

@@ -1,0 +1,1 @@
+../../../internal/lib/memo/memo.go

@@ -1,0 +1,1 @@
+../../../internal/lib/textscan/condition.go
