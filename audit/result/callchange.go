@@ -109,6 +109,10 @@ type CallChange struct {
 	Declaration *Declaration `json:"declaration,omitempty"`
 	// For a failure inside the mesh, the affected clients that are known to need the host.
 	KnownClients []KnownClient `json:"knownClients,omitempty"`
+	// FormerClients are the affected clients whose address for the host the change removes, with the evidence in the base.
+	FormerClients []KnownClient `json:"-"`
+	// HasGuessedNamespace is true if the client or the destination is in namespace default only because its manifest names none.
+	HasGuessedNamespace bool `json:"-"`
 	// If an edited Sidecar is a cause, the egress hosts that the Sidecars of the known clients lack for this request.
 	MissingImports []Fix `json:"missingImports,omitempty"`
 	// ExcludedBySidecar is true if an egress host that starts with "~" excludes the host, so that no import can fix the request.

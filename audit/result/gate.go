@@ -50,7 +50,22 @@ type Warning struct {
 	Redundant bool `json:"redundant,omitempty"`
 	// Message has the parts of Text. It is not stored in any file, and most warnings omit it.
 	Message GapMessage `json:"-"`
+	// Code is set for a risk that a passing check states. It is not stored in any file.
+	Code WarningCode `json:"-"`
+	// At lists the hosts that Text names after Message.Problem, if they can differ between environments. It is not stored in any file.
+	At string `json:"-"`
 }
+
+// WarningCode identifies a kind of Warning.
+type WarningCode string
+
+// The risks of a change with which no known request fails.
+const (
+	WarnFirstOutsideRoute WarningCode = "first-outside-route" // a Service becomes reachable from outside the cluster
+	WarnDeniedImport      WarningCode = "denied-import"       // a workload's Sidecar gains a host that denies the workload
+	WarnMovedTargetPort   WarningCode = "moved-target-port"   // the old pods do not listen on a Service's new targetPort
+	WarnCapturedPort      WarningCode = "captured-port"       // a ServiceEntry receives every connection to a port
+)
 
 // Proven returns the part of a comparison that does not result from unread input. A resource that could not be read looks
 // deleted, but the requests that depend on it are not proven to fail. The exit code and the headline both use this part.
