@@ -9,6 +9,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
 	"github.com/mesh-audit/mesh-audit/internal/predict/xds/wds"
+	"github.com/mesh-audit/mesh-audit/internal/resource/authz"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
@@ -51,7 +52,7 @@ func (d *draft) createCopy(step *Step, c policycopy.Difference) *snapshot.Meta {
 func (d *draft) acceptWaypoint(step *Step, svc *service) {
 	waypoint := d.waypointIdentity(svc)
 	if slices.ContainsFunc(svc.backends[0].policies, (*policy).allows) {
-		rule := sourceRule(&security.Source{Principals: []string{waypoint.principal()}})
+		rule := sourceRule(&security.Source{Principals: []string{waypoint.Principal()}})
 		spec := object{"selector": object{"matchLabels": svc.podLabels()}, "action": "ALLOW", "rules": []*security.Rule{rule}}
 		d.create(step, d.newMeta("AuthorizationPolicy", svc.Namespace, svc.Name+"-allow-waypoint"), spec)
 	}
@@ -90,9 +91,9 @@ func (d *draft) rulesOf(p *policy) []*security.Rule {
 
 // exemptWaypoint keeps a DENY policy from rejecting the requests that the waypoint has already checked against its copy.
 // That happens if a rule mistakes the waypoint for a client, or if ztunnel applies a rule without its HTTP fields.
-func (d *draft) exemptWaypoint(p *policy, waypoint identity) {
+func (d *draft) exemptWaypoint(p *policy, waypoint authz.Client) {
 	isExemption := func(c *security.Condition) bool {
-		return c.Key == "source.principal" && slices.Contains(c.NotValues, waypoint.principal())
+		return c.Key == "source.principal" && slices.Contains(c.NotValues, waypoint.Principal())
 	}
 	reachesZtunnel := slices.ContainsFunc(p.workloads, d.endsAmbient)
 	previous := d.rulesOf(p)
@@ -100,9 +101,9 @@ func (d *draft) exemptWaypoint(p *policy, waypoint identity) {
 	for i, rule := range rules {
 		testsClient := len(rule.From) > 0 || slices.ContainsFunc(rule.When, describesClient)
 		isWidened := reachesZtunnel && !wds.CanEnforce(rule)
-		if (testsClient || isWidened) && waypoint.mayMatch(rule) && !slices.ContainsFunc(rule.When, isExemption) {
+		if (testsClient || isWidened) && waypoint.FitsRule(rule, p.Namespace) && !slices.ContainsFunc(rule.When, isExemption) {
 			rules[i] = proto.CloneOf(rule)
-			rules[i].When = append(rules[i].When, &security.Condition{Key: "source.principal", NotValues: []string{waypoint.principal()}})
+			rules[i].When = append(rules[i].When, &security.Condition{Key: "source.principal", NotValues: []string{waypoint.Principal()}})
 			if d.unpatchedRules[p] == nil {
 				d.unpatchedRules[p] = previous
 			}

@@ -180,12 +180,12 @@ func (d *draft) deniedSources(server *workload, tunnels []tunnel, port int, labe
 	var others []*workload
 	for _, t := range widened {
 		for _, client := range t.clients {
-			isCovered := len(from) > 0 && client.identity().mayMatch(&security.Rule{From: from})
+			isCovered := len(from) > 0 && client.identity().FitsRule(&security.Rule{From: from}, server.Namespace)
 			if isCovered || !d.isClosed(client, server, port) {
 				continue
 			}
 			isAllowed := func(w *workload) bool { return w.role != outsideMesh && !d.isClosed(w, server, port) }
-			sharing := filter(d.byPrincipal[client.identity().principal()], isAllowed)
+			sharing := filter(d.byPrincipal[client.identity().Principal()], isAllowed)
 			if len(sharing) == 0 {
 				others = append(others, client)
 				continue
@@ -221,7 +221,7 @@ func (d *draft) unadmittedSources(server *workload, widened []tunnel, port int) 
 	for _, svc := range server.services {
 		leadsToPort := slices.ContainsFunc(svc.tcpPorts(server), func(p policycopy.Port) bool { return p.Target == port })
 		if leadsToPort && (d.needsWaypoint(svc) || svc.waypoint() != nil) {
-			source.NotPrincipals = lists.AppendNew(source.NotPrincipals, d.waypointIdentity(svc).principal())
+			source.NotPrincipals = lists.AppendNew(source.NotPrincipals, d.waypointIdentity(svc).Principal())
 		}
 	}
 	return source

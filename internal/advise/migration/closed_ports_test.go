@@ -8,6 +8,7 @@ import (
 	security "istio.io/api/security/v1beta1"
 
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/internal/resource/authz"
 )
 
 func TestClosedPortsStayClosed(t *testing.T) {
@@ -43,12 +44,13 @@ func TestClosedPortsStayClosed(t *testing.T) {
 					rules = p.Spec.GetRules()
 				}
 			}
-			for client, want := range map[identity][]int{{"cluster.local", "front", "web"}: c.web, {"cluster.local", "shop", "job"}: c.job} {
+			for name, want := range map[string][]int{"front/sa/web": c.web, "shop/sa/job": c.job} {
+				client := authz.Parse(nil, "cluster.local/ns/"+name)
 				got := filter(all, func(port int) bool {
-					return !slices.ContainsFunc(rules, func(r *security.Rule) bool { return client.mayMatch(r) && includesPort(r, port) })
+					return !slices.ContainsFunc(rules, func(r *security.Rule) bool { return client.FitsRule(r, "shop") && includesPort(r, port) })
 				})
 				if !slices.Equal(got, want) {
-					t.Errorf("%s can reach %v, want %v: %s", client.account, got, want, toJSON(rules))
+					t.Errorf("%s can reach %v, want %v: %s", client.Account, got, want, toJSON(rules))
 				}
 			}
 			if again := end.plan(t, Options{}); len(again.Steps) > 0 {

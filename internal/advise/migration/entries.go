@@ -14,6 +14,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/generated"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/resource/authz"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 )
@@ -38,7 +39,7 @@ func (s *survey) checkPublicEntries() {
 			if p == nil || !slices.Contains(s.candidates, w.Namespace) || entry.isBalancer && w.requiresMTLS(svc) {
 				continue
 			}
-			if w.willDeny(identity{}, svc, anyPort) || !entry.isBalancer && s.allowsUnknownClient(w) {
+			if w.willDeny(authz.Client{}, svc, anyPort) || !entry.isBalancer && s.allowsUnknownClient(w) {
 				s.addObstacle(w.Namespace, NeedsDecision, entry.ref, fmt.Sprintf(
 					"Requests from outside the mesh to Service %s would be denied. They cannot use the waypoint that takes over %s %s/%s.",
 					svc, p.Kind, p.Namespace, p.Name), "Send these requests through an Istio ingress gateway, or remove the policy's HTTP rules.")
@@ -57,7 +58,7 @@ func (w *workload) requiresMTLS(svc *service) bool {
 func (s *survey) allowsUnknownClient(server *workload) bool {
 	for _, p := range filter(server.policies, (*policy).allows) {
 		for _, rule := range httpRules(p.authorization) {
-			if !slices.ContainsFunc(s.workloads, func(w *workload) bool { return w.identity().mayMatch(rule) }) {
+			if !slices.ContainsFunc(s.workloads, func(w *workload) bool { return w.identity().FitsRule(rule, p.Namespace) }) {
 				return true
 			}
 		}

@@ -74,12 +74,12 @@ func (d *draft) guardStep(servers []*workload) Step {
 		// No waypoint can protect pods that are reachable only by address.
 		if len(w.services) == 0 && slices.ContainsFunc(w.policies, (*policy).appliesToTCP) {
 			waypoint := w.identity()
-			waypoint.account = d.waypointName(w.Namespace)
-			d.addGuard(&step, w.Name+"-pods", &guard{selector: w.ownLabels(), exempt: []string{waypoint.principal()}, workloads: []*workload{w}})
+			waypoint.Account = d.waypointName(w.Namespace)
+			d.addGuard(&step, w.Name+"-pods", &guard{selector: w.ownLabels(), exempt: []string{waypoint.Principal()}, workloads: []*workload{w}})
 		}
 		for _, svc := range filter(w.services, func(svc *service) bool { return d.enforcesAtWaypoint(svc) && !seen[svc] }) {
 			seen[svc] = true
-			exempt := append([]string{d.waypointIdentity(svc).principal()}, d.ownPrincipals(w)...)
+			exempt := append([]string{d.waypointIdentity(svc).Principal()}, d.ownPrincipals(w)...)
 			d.addGuard(&step, svc.Name, &guard{selector: svc.podLabels(), exempt: exempt, workloads: svc.backends})
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
 	"github.com/mesh-audit/mesh-audit/internal/predict/xds/wds"
+	"github.com/mesh-audit/mesh-audit/internal/resource/authz"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/trace/netpol"
 )
@@ -109,18 +110,18 @@ func (s *survey) deniedByEgress(clients []*workload, server *workload, port int)
 func principalsOf(workloads []*workload) (principals []string) {
 	for _, w := range workloads {
 		if w.role != outsideMesh {
-			principals = append(principals, w.identity().principal())
+			principals = append(principals, w.identity().Principal())
 		}
 	}
 	return distinct(principals)
 }
 
 // mayAuthorize is false if the workload's AuthorizationPolicies keep a client from a port.
-func (w *workload) mayAuthorize(client identity, port int) bool {
+func (w *workload) mayAuthorize(client authz.Client, port int) bool {
 	isAllowed := !slices.ContainsFunc(w.policies, (*policy).allows)
 	for _, p := range w.policies {
-		for _, rule := range filter(p.authorization.GetRules(), client.mayMatch) {
-			applies := includesPort(rule, port)
+		for _, rule := range p.authorization.GetRules() {
+			applies := client.FitsRule(rule, p.Namespace) && includesPort(rule, port)
 			alwaysDenies := p.denies() && wds.CanEnforce(rule) && !hasOtherConditions(rule)
 			if applies && alwaysDenies {
 				return false

@@ -247,7 +247,7 @@ func (s *survey) findWorkloads(m *mesh.Mesh) {
 		s.inNamespace[w.Namespace] = append(s.inNamespace[w.Namespace], w)
 		s.byClient[w.client()] = w
 		if w.role != outsideMesh {
-			principal := w.identity().principal()
+			principal := w.identity().Principal()
 			s.byPrincipal[principal] = append(s.byPrincipal[principal], w)
 		}
 	}

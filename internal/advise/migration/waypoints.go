@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/model/routespec"
+	"github.com/mesh-audit/mesh-audit/internal/resource/authz"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
@@ -187,11 +188,11 @@ func (s *survey) waypointOf(svc *service) snapshot.Key {
 	return snapshot.Key{Kind: snapshot.GatewayKind, Namespace: svc.Namespace, Name: s.waypointName(svc.Namespace)}
 }
 
-func (s *survey) waypointIdentity(svc *service) identity {
+func (s *survey) waypointIdentity(svc *service) authz.Client {
 	key := s.waypointOf(svc)
-	id := identity{svc.view.Config.GetTrustDomain(), key.Namespace, key.Name}
+	id := authz.New(svc.view.Config, key.Namespace, key.Name)
 	if existing := snapshot.Find(s.snap.Routing, key); existing != nil {
-		id.account = cmp.Or(existing.Annotations["gateway.istio.io/service-account"], id.account)
+		id.Account = cmp.Or(existing.Annotations["gateway.istio.io/service-account"], id.Account)
 	}
 	return id
 }

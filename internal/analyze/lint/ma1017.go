@@ -15,6 +15,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/predict/envoy"
+	"github.com/mesh-audit/mesh-audit/internal/resource/authz"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/results/xdslist"
 )
@@ -83,7 +84,7 @@ func (p *Pass) isRetired(u *unknownCaller) bool {
 // byIdentity reports a rule that only callers with an identity meet.
 func byIdentity(rule *security.Rule) bool {
 	return len(rule.GetFrom()) > 0 && !slices.ContainsFunc(rule.GetFrom(), func(from *security.Rule_From) bool {
-		return len(from.GetSource().GetPrincipals())+len(from.GetSource().GetNamespaces())+len(from.GetSource().GetServiceAccounts()) == 0
+		return !authz.ListsIdentities(from.GetSource())
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/internal/analyze/cause"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/resource/authz"
 )
 
 // mostCallers is the number of arbitrary clients that are tried at a port.
@@ -34,7 +35,9 @@ func sampleCallers[C any](p *Pass, server *mesh.Proxy, clients []C, identity fun
 			key := ruleInView{server.View, rule, server.Kind == mesh.WaypointProxy}
 			first, isKnown := p.firstCaller[key]
 			if !isKnown {
-				first = slices.IndexFunc(clients, func(client C) bool { return mayCome(rule, identity(client)) })
+				first = slices.IndexFunc(clients, func(client C) bool {
+					return authz.Parse(server.View.Config, identity(client)).FitsRule(rule, policy.Namespace)
+				})
 				p.firstCaller[key] = first
 			}
 			if first >= mostCallers {
