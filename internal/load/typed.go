@@ -70,6 +70,8 @@ var (
 	typeField   = regexp.MustCompile(`cannot unmarshal (.+) into Go struct field [^.\s]+\.(\S+) of type (\S+)`)
 	embedded    = regexp.MustCompile(`\.[A-Z]\w*`) // structs of Go that have no name in JSON
 	typeValue   = regexp.MustCompile(`cannot unmarshal (.+) into Go value of type (\S+)`)
+	// retiredField matches the route fields that Gateway API 1.7 renamed. Older CRDs have them, and no Istio release reads them.
+	retiredField = regexp.MustCompile(`^spec\.rules\[\d+\]\.sessionPersistence\.(sessionName|cookieConfig)$`)
 )
 
 // strictError describes an unknown or repeated field. It ignores unknown fields in the status,
@@ -83,7 +85,7 @@ func (it *item) strictError(text string) (p *problem, repeated bool) {
 	if m[1] == "duplicate" {
 		return problemf(line, "field %q is set twice", m[2]), true
 	}
-	if m[2] == "status" || strings.HasPrefix(m[2], "status.") {
+	if m[2] == "status" || strings.HasPrefix(m[2], "status.") || retiredField.MatchString(m[2]) {
 		return nil, false
 	}
 	p = problemf(line, "unknown field %q: it has no effect", m[2])

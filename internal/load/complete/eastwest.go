@@ -38,6 +38,6 @@ func addressRemoteGateway(g *gatewayv1.Gateway) {
 		return
 	}
 	for _, address := range g.Spec.Addresses {
-		g.Status.Addresses = append(g.Status.Addresses, gatewayv1.GatewayStatusAddress(address))
+		g.Status.Addresses = append(g.Status.Addresses, gatewayv1.GatewayStatusAddress{Type: address.Type, Value: address.Value})
 	}
 }
