@@ -22,7 +22,7 @@ import (
 const (
 	injectionLabel = injection.Label
 	revisionLabel  = "istio.io/rev"
-	podInjectLabel = "sidecar.istio.io/inject"
+	podInjectLabel = injection.PodKey
 )
 
 // In these maps of wanted labels, the empty value removes a label.
@@ -100,7 +100,7 @@ func (w *workload) movesByLabel() bool {
 // hasAmbientLabels reports whether an earlier step moved a workload.
 func (w *workload) hasAmbientLabels() bool {
 	own := w.spec().Labels
-	return own[snapshot.DataplaneModeLabel] == "ambient" && own[podInjectLabel] == "false"
+	return own[snapshot.DataplaneModeLabel] == "ambient" && injection.OptsOut(own, w.spec().Annotations)
 }
 
 // ambientLabels returns the pod labels that move a workload to ambient mode.

@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/idle"
 	"github.com/mesh-audit/mesh-audit/internal/load/pushlog"
+	"github.com/mesh-audit/mesh-audit/internal/model/injection"
 	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
@@ -172,7 +173,7 @@ func (c *clients) sizesIn(m *audit.Computation, revisions []string) map[workload
 			absent = append(absent, w)
 		}
 	}
-	labels := map[string]string{label.SidecarInject.Name: "true"}
+	labels := map[string]string{injection.PodKey: "true"}
 	if len(revisions) > 0 && revisions[0] != "default" {
 		labels[label.IoIstioRev.Name] = revisions[0]
 	}

@@ -48,7 +48,7 @@ func (t *target) inheritFrom(canary *target) {
 // listedHosts returns the services of other namespaces that a canary imports. The user might have added one that no data shows.
 func (t *target) listedHosts() needs {
 	hosts := needs{}
-	if !t.isScoped() || lists(t.applied, t.namespace, entry{"*", "*"}) {
+	if !t.isScoped() || t.lists(t.applied, entry{"*", "*"}) {
 		return hosts
 	}
 	for _, svc := range t.scopes[0].Services {
@@ -90,7 +90,7 @@ func (dr *drafter) lostWithout(canary *target, fallback *scope.Scope) needs {
 // importsHost reports whether the Sidecar of a scope imports a host, which the input need not define.
 func (dr *drafter) importsHost(s *scope.Scope, host string) bool {
 	if s.View.ServicesByHost(host) == nil {
-		return lists(s.Sidecar, s.Namespace, entry{dr.index(s.View).NamespaceOf(host), host})
+		return scope.Imports(s.View, s.Sidecar.Spec, s.Namespace, dr.index(s.View).NamespaceOf(host), host)
 	}
 	svc := s.Service(host)
 	return svc != nil && !svc.Pulled

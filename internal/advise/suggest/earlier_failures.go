@@ -113,7 +113,7 @@ func (d *draft) acknowledge(earlier earlierFailures) {
 			entries = append(entries, earlier.ofClient[c]...)
 		}
 		for _, svc := range earlier.denying {
-			if !lists(&d.sidecar, t.namespace, entry{svc.Namespace, svc.Host}) {
+			if !t.lists(&d.sidecar, entry{svc.Namespace, svc.Host}) {
 				entries = append(entries, ignore.Entry{Client: traffic.UnknownClient, Destination: svc.Host, Reason: earlierFailureReason})
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/model/injector"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/model/revisions"
+	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
@@ -71,7 +72,7 @@ func (a *advisor) idleSidecarsThatNeed(svc *mesh.Service) (refs []result.Ref) {
 		if isRunning[s.Key()] || s.Namespace == svc.Namespace && !isMeshDefault {
 			continue
 		}
-		if a.preventsPassthrough(s.Spec) && dependency.Imports(s.Spec, "", svc.Namespace, svc.Host) {
+		if a.preventsPassthrough(s.Spec) && scope.Imports(a.views[0], s.Spec, "", svc.Namespace, svc.Host) {
 			refs = append(refs, s.Ref())
 		}
 	}

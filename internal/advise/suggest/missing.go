@@ -9,6 +9,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
 )
 
 // dailyCheck finds the hosts in use that existing Sidecars omit. It is all that --check runs.
@@ -142,7 +143,7 @@ func (dc *dailyCheck) addMissing(t *target, e *hostEvidence, proxy *mesh.Proxy, 
 	dc.omitted[e] = omission{found, append(earlier.uses, r)}
 }
 
-// lists reports whether an egress host of a Sidecar matches a service, for the proxies of a namespace.
-func lists(s *sidecar, namespace string, service entry) bool {
-	return dependency.Imports(s.Spec, namespace, service.namespace, service.host)
+// lists reports whether a Sidecar imports a service for the target's proxies.
+func (t *target) lists(s *sidecar, service entry) bool {
+	return scope.Imports(t.scopes[0].View, s.Spec, t.namespace, service.namespace, service.host)
 }

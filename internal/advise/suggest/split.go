@@ -118,7 +118,7 @@ func (dr *drafter) split(t *target) []*draft {
 	}
 	s := t.scopes[0]
 	all := countForeign(s, dr.needsOfTarget(t))
-	narrowsAll := t.applied == nil || lists(t.applied, t.namespace, entry{"*", "*"})
+	narrowsAll := t.applied == nil || t.lists(t.applied, entry{"*", "*"})
 	applications := dr.applications(t)
 	out := dr.exemptions(t, applications)
 	for _, a := range applications {

@@ -58,7 +58,7 @@ func (t *target) hasSelector() bool {
 }
 
 func (t *target) importsOwnNamespace() bool {
-	return t.applied == nil || lists(t.applied, t.namespace, entry{t.namespace, "*"})
+	return t.applied == nil || t.lists(t.applied, entry{t.namespace, "*"})
 }
 
 // groupClients groups all proxies, and the workloads that have no pods now, into clients and targets. They have no hosts yet.

@@ -1,7 +1,6 @@
 package cause
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -88,9 +87,8 @@ func (f *Finder) RegistryOnly(p *mesh.Proxy) result.Cause {
 
 // NotInjected returns the resource that leaves a pod without a sidecar.
 func (f *Finder) NotInjected(view *mesh.View, pod *snapshot.Pod) []result.Cause {
-	const inject = "sidecar.istio.io/inject"
-	if cmp.Or(pod.Labels[inject], pod.Annotations[inject]) == "false" {
-		return []result.Cause{{Object: f.Owner(pod), Word: result.CauseNotInjected, Text: inject + ` is "false" for these pods`}}
+	if injection.OptsOut(pod.Labels, pod.Annotations) {
+		return []result.Cause{{Object: f.Owner(pod), Word: result.CauseNotInjected, Text: injection.PodKey + ` is "false" for these pods`}}
 	}
 	if pod.Labels["istio.io/dataplane-mode"] == "none" {
 		text := "the label istio.io/dataplane-mode=none excludes these pods from ambient mode"

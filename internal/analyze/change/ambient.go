@@ -9,6 +9,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/idle"
+	"github.com/mesh-audit/mesh-audit/internal/model/injection"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
@@ -178,12 +179,11 @@ func countEnrolled(d *result.Diff, base, head *dataplane.Network, selected selec
 
 // warnOfEnrollment names the workloads for which a new ambient label does not do what its author probably expects.
 func warnOfEnrollment(d *result.Diff, base, head *dataplane.Network, selected selection) {
-	const inject = "sidecar.istio.io/inject"
 	var texts []string
 	workloads := map[string][]string{} // by text
 	for _, pod := range head.Pods() {
 		isIgnored := pod.AmbientLabelIgnored()
-		optsOut := pod.Ambient && cmp.Or(pod.Labels[inject], pod.Annotations[inject]) == "false" && pod.Labels[snapshot.DataplaneModeLabel] == ""
+		optsOut := pod.Ambient && injection.OptsOut(pod.Labels, pod.Annotations) && pod.Labels[snapshot.DataplaneModeLabel] == ""
 		if !isIgnored && !optsOut || selected != nil && !selected.has(pod) {
 			continue
 		}
@@ -192,7 +192,7 @@ func warnOfEnrollment(d *result.Diff, base, head *dataplane.Network, selected se
 		case before == nil, isIgnored && before.AmbientLabelIgnored(), optsOut && before.InMesh():
 			continue
 		case optsOut:
-			text = "Ambient mode ignores " + inject + ", so the mesh's policies now apply to %s. " +
+			text = "Ambient mode ignores " + injection.PodKey + ", so the mesh's policies now apply to %s. " +
 				"To keep pods outside the mesh, label them istio.io/dataplane-mode=none."
 		case pod.Proxy().View.Ambient == nil:
 			text = "istiod does not run the ambient profile (PILOT_ENABLE_AMBIENT), so the ambient label has no effect on %s. " +

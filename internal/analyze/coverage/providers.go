@@ -94,5 +94,5 @@ func wouldReceive(proxy *mesh.Proxy, s *scope.Scope, callout *dataplane.Callout)
 			proxy.View.Behaviours.StableGatewayExtras && slices.ContainsFunc(dataplane.EnvoyFiltersOf(proxy), listsHost)
 	}
 	namespace := dependency.Record{Host: callout.Host}.Service().Namespace
-	return s.Sidecar == nil || dependency.Imports(s.Sidecar.Spec, proxy.Namespace, namespace, callout.Host)
+	return s.Sidecar == nil || scope.Imports(proxy.View, s.Sidecar.Spec, proxy.Namespace, namespace, callout.Host)
 }

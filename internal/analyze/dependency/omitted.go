@@ -137,7 +137,8 @@ func (c *SidecarCheck) alternativeFor(proxy *mesh.Proxy, applied *scope.Scope, r
 		namespace = svc.Namespace
 	}
 	for _, s := range proxy.View.Sidecars {
-		if s.Namespace == proxy.Namespace && s.Key() != applied.Sidecar.Key() && Imports(s.Spec, s.Namespace, namespace, r.Host) {
+		isAlternative := s.Namespace == proxy.Namespace && s.Key() != applied.Sidecar.Key()
+		if isAlternative && scope.Imports(proxy.View, s.Spec, s.Namespace, namespace, r.Host) {
 			return s
 		}
 	}
@@ -213,7 +214,7 @@ func (c *SidecarCheck) hidesUndefined(s *scope.Scope, proxy *mesh.Proxy, r Recor
 	}
 	routed := !r.Passthrough &&
 		importsRoute(s, func(vs *mesh.VirtualService) bool { return slices.Contains(DestinationsOf(vs.Spec), r.Host) })
-	return !routed && !Imports(s.Sidecar.Spec, proxy.Namespace, namespace, r.Host)
+	return !routed && !scope.Imports(s.View, s.Sidecar.Spec, proxy.Namespace, namespace, r.Host)
 }
 
 func hasAlias(s *scope.Scope, host string) bool {

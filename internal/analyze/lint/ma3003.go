@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
@@ -70,7 +71,7 @@ func (p *Pass) egressOf(in result.Ref, general *sidecarConfig) []result.Fix {
 			if svc := p.Causes.Known(proxy, r.Host); svc != nil {
 				namespace = svc.Namespace
 			}
-			if namespace != "" && !dependency.Imports(general.Spec, in.Namespace, namespace, r.Host) {
+			if namespace != "" && !scope.Imports(proxy.View, general.Spec, in.Namespace, namespace, r.Host) {
 				needed = append(needed, namespace+"/"+r.Host)
 			}
 		}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/model/injection"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
@@ -156,7 +157,7 @@ func (c *completer) missingZtunnel() *template {
 	return &template{
 		meta: metav1.ObjectMeta{Namespace: c.mesh.namespace, Name: "ztunnel"}, kind: "DaemonSet",
 		pod: &corev1.PodTemplateSpec{
-			ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"app": "ztunnel", labelInject: "false", labelAmbient: "none"}},
+			ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"app": "ztunnel", injection.PodKey: "false", labelAmbient: "none"}},
 			Spec: corev1.PodSpec{ServiceAccountName: "ztunnel", Containers: []corev1.Container{{
 				Name: proxyContainer, Image: "docker.io/istio/ztunnel:" + c.mesh.version, Args: []string{"proxy", result.Ztunnel},
 				Env: []corev1.EnvVar{{Name: "ISTIO_META_CLUSTER_ID", Value: c.mesh.cluster}},

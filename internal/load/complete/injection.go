@@ -15,7 +15,6 @@ import (
 // The keys that injection looks at.
 const (
 	labelRevision      = "istio.io/rev"
-	labelInject        = "sidecar.istio.io/inject"
 	labelNamespace     = "istio-injection"
 	labelAmbient       = "istio.io/dataplane-mode"
 	annotationTemplate = "inject.istio.io/templates"
@@ -40,11 +39,10 @@ func (c *completer) injects(namespace string, template *corev1.PodTemplateSpec) 
 		ns = n.Labels
 	}
 	pod := template.Labels
-	wanted := cmp.Or(pod[labelInject], template.Annotations[labelInject])
-	if wanted == "false" || ns[labelNamespace] == "disabled" {
+	if injection.OptsOut(pod, template.Annotations) || ns[labelNamespace] == "disabled" {
 		return "", false
 	}
-	if c.mesh.injectOnRequest && wanted != "true" && !c.injected[namespace] {
+	if c.mesh.injectOnRequest && injection.Choice(pod, template.Annotations) != "true" && !c.injected[namespace] {
 		return "", false
 	}
 	if rev := injection.Revision(ns); rev != "" {
@@ -56,7 +54,7 @@ func (c *completer) injects(namespace string, template *corev1.PodTemplateSpec) 
 	if rev := pod[labelRevision]; rev != "" {
 		return rev, true
 	}
-	return "default", pod[labelInject] == "true" || c.mesh.injectByDefault
+	return "default", injection.OptsIn(pod) || c.mesh.injectByDefault
 }
 
 // inject writes into the pod what injection would: the proxy container, its

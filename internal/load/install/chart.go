@@ -3,13 +3,15 @@ package install
 import (
 	"cmp"
 	"strings"
+
+	"github.com/mesh-audit/mesh-audit/internal/model/injection"
 )
 
 const (
 	systemNamespace = "istio-system"
 	defaultRevision = "default"
 	revisionLabel   = "istio.io/rev"
-	injectLabel     = "sidecar.istio.io/inject"
+	injectLabel     = injection.PodKey
 )
 
 // chart is a release of one of Istio's Helm charts. Every installer reduces to these.

@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/complete"
+	"github.com/mesh-audit/mesh-audit/internal/model/injection"
 	"github.com/mesh-audit/mesh-audit/internal/model/proxyconfig"
 	"github.com/mesh-audit/mesh-audit/internal/model/revisions"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
@@ -122,7 +123,7 @@ func (x *injector) predatesInjectionLabels(pod *snapshot.Pod) bool {
 	if ns == nil || template == nil || len(x.cluster.base.Webhooks) == 0 {
 		return false
 	}
-	usesLabels := template.Proxy == nil && !pod.HostNetwork && pod.Annotations["sidecar.istio.io/inject"] != "true"
+	usesLabels := template.Proxy == nil && !pod.HostNetwork && injection.Choice(nil, pod.Annotations) != "true"
 	return usesLabels && complete.Injects(ns.Labels, pod) != (pod.Proxy != nil)
 }
 

@@ -17,6 +17,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/model/injection"
 	"github.com/mesh-audit/mesh-audit/internal/model/scheduling"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
@@ -256,7 +257,7 @@ func (l *laying) injectsAnew(namespace string) bool {
 
 func sameInjection(a, b *snapshot.Pod) bool {
 	same := maps.Equal(a.Annotations, b.Annotations) && sameProxy(a.Proxy, b.Proxy) && a.HostNetwork == b.HostNetwork && sameLimits(a, b)
-	return same && a.Labels["sidecar.istio.io/inject"] == b.Labels["sidecar.istio.io/inject"]
+	return same && injection.Choice(a.Labels, nil) == injection.Choice(b.Labels, nil)
 }
 
 func sameProxy(a, b *snapshot.ProxyContainer) bool {

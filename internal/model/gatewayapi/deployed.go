@@ -9,6 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	gw "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/mesh-audit/mesh-audit/internal/model/injection"
 )
 
 // Labels of what istiod makes for a Gateway.
@@ -81,7 +83,7 @@ func Deployed(g *gw.Gateway, sets []*gw.ListenerSet, o DeployOptions) (*appsv1.D
 				"prometheus.io/path": "/stats/prometheus", "prometheus.io/port": "15020", "prometheus.io/scrape": "true",
 			}),
 			Labels: joined(map[string]string{
-				"sidecar.istio.io/inject": "false", "service.istio.io/canonical-name": name, "service.istio.io/canonical-revision": "latest",
+				injection.PodKey: "false", "service.istio.io/canonical-name": name, "service.istio.io/canonical-revision": "latest",
 			}, ownLabels, names, managed),
 		},
 		Spec: corev1.PodSpec{

@@ -26,3 +26,23 @@ func TestRevision(t *testing.T) {
 		}
 	}
 }
+
+// The injector reads the annotation only if the label is absent. The webhook's object selector reads only the label.
+func TestPodChoice(t *testing.T) {
+	for _, c := range []struct {
+		label, annotation string
+		out, in           bool
+	}{
+		{"", "", false, false},
+		{"false", "", true, false},
+		{"", "false", true, false},
+		{"true", "false", false, true},
+		{"false", "true", true, false},
+		{"", "true", false, false},
+	} {
+		labels, annotations := map[string]string{injection.PodKey: c.label}, map[string]string{injection.PodKey: c.annotation}
+		if out, in := injection.OptsOut(labels, annotations), injection.OptsIn(labels); out != c.out || in != c.in {
+			t.Errorf("%+v: opts out %t, opts in %t", c, out, in)
+		}
+	}
+}

@@ -15,6 +15,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/resource"
 
+	"github.com/mesh-audit/mesh-audit/internal/model/injection"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
@@ -101,8 +102,7 @@ func InvalidResources(annotations map[string]string) *Rejection {
 
 // Injected reports whether the injector processes the pod of a proxy. Other proxies are part of their pod's template.
 func Injected(p *mesh.Proxy) bool {
-	const key = "sidecar.istio.io/inject"
-	return p.Kind != mesh.WaypointProxy && p.Pod.Labels[key] != "false" && p.Pod.Annotations[key] != "false" && !p.Pod.HostNetwork
+	return p.Kind != mesh.WaypointProxy && !injection.OptsOut(p.Pod.Labels, p.Pod.Annotations) && !p.Pod.HostNetwork
 }
 
 // StartsFirst reports whether a sidecar starts before the pod's init containers, as a native sidecar does.

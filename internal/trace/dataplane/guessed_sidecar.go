@@ -5,6 +5,7 @@ import (
 
 	security "istio.io/api/security/v1beta1"
 
+	"github.com/mesh-audit/mesh-audit/internal/model/injection"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
@@ -40,7 +41,7 @@ func (f *Flow) originatesApplicationTLS() bool {
 
 // HasGuessedSidecar reports whether no label, flag or PeerAuthentication in a pod's namespace confirms its sidecar.
 func (pod *Pod) HasGuessedSidecar() bool {
-	if !pod.hasSidecar() || pod.Labels["sidecar.istio.io/inject"] == "true" {
+	if !pod.hasSidecar() || injection.OptsIn(pod.Labels) {
 		return false
 	}
 	selectsPod := func(policy snapshot.Config[*security.PeerAuthentication]) bool {
