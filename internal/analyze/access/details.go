@@ -45,6 +45,11 @@ func detailsOf(r *dataplane.Request) (details []string) {
 	return slices.Compact(details)
 }
 
+// HasToken reports whether a request of the search carries a JWT.
+func HasToken(r *dataplane.Request) bool {
+	return slices.ContainsFunc(detailsOf(r), func(detail string) bool { return strings.HasPrefix(detail, withToken) })
+}
+
 func nameAndValue(name, value string) string {
 	if value == calls.Anything {
 		return name

@@ -49,17 +49,24 @@ func CustomProviders(p *mesh.Proxy) (names []string) {
 }
 
 // Denied explains an RBAC denial. It returns the DENY rule that matched, or the closest rule of each ALLOW policy,
-// the destination's own policy first. It also returns the request attributes that decided those rules.
+// the destination's own policy first, and those of a shared proxy's other hosts last.
+// It also returns the request attributes that decided those rules.
 func (f *Finder) Denied(p *mesh.Proxy, b *calls.Branch) (out []result.Cause, decisive []calls.RequestAttribute) {
 	rules := b.Denial()
 	distance := func(r calls.RuleResult) int { return cmp.Or(len(r.Attributes), math.MaxInt) }
-	isForOtherPort := func(r calls.RuleResult) int {
-		return min(1, 1+slices.IndexFunc(r.Attributes, func(a calls.RequestAttribute) bool { return a.Key == "destination.port" }))
+	misses := func(r calls.RuleResult, keys ...string) int {
+		return min(1, 1+slices.IndexFunc(r.Attributes, func(a calls.RequestAttribute) bool { return slices.Contains(keys, a.Key) }))
+	}
+	var hostKeys []string // a sidecar serves one application, whatever hosts its rules name
+	if p.Kind != mesh.SidecarProxy {
+		hostKeys = []string{"request.host", "request.headers[host]", "request.headers[:authority]", "connection.sni"}
 	}
 	slices.SortStableFunc(rules, func(a, b calls.RuleResult) int {
-		return cmp.Or(isForOtherPort(a)-isForOtherPort(b), cmp.Compare(distance(a), distance(b)))
+		return cmp.Or(misses(a, hostKeys...)-misses(b, hostKeys...), misses(a, "destination.port")-misses(b, "destination.port"),
+			cmp.Compare(distance(a), distance(b)))
 	})
 	named := map[result.Ref]bool{}
+	var ofOtherHosts []result.Cause
 	for _, r := range rules {
 		policy, index := PolicyOf(p.View, r.Rule)
 		if policy == nil || named[policy.Ref()] || index >= len(policy.Spec.GetRules()) {
@@ -75,7 +82,11 @@ func (f *Finder) Denied(p *mesh.Proxy, b *calls.Branch) (out []result.Cause, dec
 		if policy.Spec.GetAction() == security.AuthorizationPolicy_DENY {
 			return []result.Cause{c}, decisive
 		}
-		out = append(out, c)
+		if misses(r, hostKeys...) > 0 {
+			ofOtherHosts = append(ofOtherHosts, c)
+		} else {
+			out = append(out, c)
+		}
 	}
 	var svc *mesh.Service // a waypoint names its filter chains like clusters
 	if chain := b.At(calls.Chain); chain != nil && p.Kind == mesh.WaypointProxy {
@@ -95,7 +106,10 @@ func (f *Finder) Denied(p *mesh.Proxy, b *calls.Branch) (out []result.Cause, dec
 		}
 		out = append(out, c)
 	}
-	return ownFirst(p, out), decisive
+	if len(out) == 0 && len(ofOtherHosts) == 1 { // one policy lists all hosts
+		return ownFirst(p, ofOtherHosts), decisive
+	}
+	return append(ownFirst(p, out), ofOtherHosts...), decisive
 }
 
 // ownFirst sorts the causes of a denial by the number of proxies that their policies select, and marks the destination's own policy.

@@ -221,10 +221,18 @@ func istiodBlockedText(t *traced) string {
 func blockedCauses(t *traced) (out []result.Cause) {
 	for _, step := range t.end.Path.Steps {
 		if step.Block != nil && step.Block.Reason == t.end.Path.Outcome.Reason {
-			out = append(out, cause.Blocked(step.Block)...)
+			out = append(out, blockedOn(t, step)...)
 		}
 	}
 	return out
+}
+
+// blockedOn describes a missing rule only for the request's own connection, not for that to DNS or istiod.
+func blockedOn(t *traced, step *dataplane.Step) []result.Cause {
+	if step.Block.Reason != dataplane.BlockedByNetworkPolicy {
+		return cause.Blocked(step.Block)
+	}
+	return cause.BlockedOn(t.ways.Network(), &t.end.Path, step)
 }
 
 func blockedPortCauses(t *traced) []result.Cause {

@@ -15,6 +15,10 @@ const invalidBaseAdvice = "Some manifests were already invalid before the change
 func (o Options) addWarnings(c compared) {
 	d := c.report
 	warn := func(text string) { d.Warnings = append(d.Warnings, result.Warning{Text: text}) }
+	d.Warnings = slices.DeleteFunc(d.Warnings, func(w result.Warning) bool {
+		isSame := func(f result.Finding) bool { return f.Rule == "MA3001" && f.Object.Source == w.Source }
+		return w.Code == result.WarnCapturedPort && slices.ContainsFunc(d.Findings.New, isSame)
+	})
 	if o.Filter == "" { // otherwise, they may match for other proxies
 		d.Warnings = append(d.Warnings, c.staleEntries...)
 	}

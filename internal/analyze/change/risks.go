@@ -1,0 +1,164 @@
+package change
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
+	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
+)
+
+// namedInWarning limits the names in a list of a warning.
+const namedInWarning = 3
+
+// risks finds what a reviewer should know about a change with which no known request fails. It affects no result.
+// Its sentences have no counts of pods, so that they are equal in all environments.
+type risks struct {
+	*Analysis
+	published map[string]*publication // by the host of the Service
+	captured  map[capturedPort]result.Source
+}
+
+// capturedPort is a port on which a ServiceEntry receives the connections to other hosts.
+type capturedPort struct {
+	entry string // as NAMESPACE/NAME
+	host  string
+	port  int
+}
+
+func newRisks(a *Analysis) *risks {
+	return &risks{Analysis: a, published: map[string]*publication{}, captured: map[capturedPort]result.Source{}}
+}
+
+// record takes a difference between the base and the head, before any rule dismisses it.
+func (r *risks) record(d *reach.Difference) {
+	switch d.Client.Kind {
+	case reach.GatewayClient, reach.ExternalClient:
+		r.recordPublished(d)
+	case reach.Workload:
+		r.recordCapture(d)
+	default:
+	}
+}
+
+// warnings needs the requests of the report, because it omits what they already state. The receiver can be nil.
+func (r *risks) warnings(ctx context.Context, d *result.Diff) []result.Warning {
+	if r == nil {
+		return nil
+	}
+	return slices.Concat(r.firstOutsideRoutes(), r.deniedImports(ctx, d), r.movedTargetPorts(), r.capturedPorts(d))
+}
+
+func riskWarning(code result.WarningCode, source result.Source, message effect.Message) result.Warning {
+	w := message.Warning(source)
+	w.Code = code
+	return w
+}
+
+// recordCapture notes a ServiceEntry that takes over the connections of another namespace to undeclared hosts.
+func (r *risks) recordCapture(d *reach.Difference) {
+	isCaptured := d.Destination.Pattern == "*" && d.After.Worst.Outcome.Reason == dataplane.CapturedByOtherHost
+	if !isCaptured || d.Before.Failed() > 0 || d.Before.Worst.Backend().Host == d.After.Worst.Backend().Host {
+		return
+	}
+	svc := d.After.Worst.BackendService()
+	if svc == nil || svc.Entry == nil || svc.Entry.Placeholder() {
+		return
+	}
+	for id := range d.Clients.All {
+		pod := r.comparison.Clients[id].Pods[reach.Head]
+		if pod != nil && pod.Namespace != svc.Namespace && (r.selected == nil || r.selected.has(pod)) {
+			r.captured[capturedPort{svc.Ref.Namespace + "/" + svc.Ref.Name, svc.Host, d.Request.Port}] = svc.Ref.Source
+			return
+		}
+	}
+}
+
+func (r *risks) capturedPorts(d *result.Diff) (warnings []result.Warning) {
+	byPort := func(a, b capturedPort) int {
+		if a.port != b.port {
+			return a.port - b.port
+		}
+		return slices.Compare([]string{a.entry, a.host}, []string{b.entry, b.host})
+	}
+	for _, c := range slices.SortedFunc(maps.Keys(r.captured), byPort) {
+		isReported := slices.ContainsFunc(d.Calls, func(call result.CallChange) bool {
+			isFailure := call.Fate == broken || call.Fate == result.CallUnreachable
+			return isFailure && call.After.Reason == dataplane.CapturedByOtherHost && call.Call.Port == c.port
+		})
+		if isReported {
+			continue
+		}
+		message := effect.Problem("ServiceEntry %s captures every connection to an undeclared host on port %d, also in other namespaces.",
+			c.entry, c.port).Next("List the IP addresses of %s in spec.addresses.", c.host)
+		warnings = append(warnings, riskWarning(result.WarnCapturedPort, r.captured[c], message))
+	}
+	return warnings
+}
+
+// movedTargetPorts warns of each numeric targetPort that only the new pods listen on. A Service applies it to all pods at once.
+func (r *risks) movedTargetPorts() (warnings []result.Warning) {
+	base, head := r.networks[reach.Base], r.networks[reach.Head]
+	for _, svc := range head.Services() {
+		old := base.In(svc.Cluster).Service(svc.Namespace, svc.Name)
+		if old == nil || svc.Headless() {
+			continue
+		}
+		for i := range svc.Spec.Ports {
+			port := &svc.Spec.Ports[i]
+			earlier := old.Port(int(port.Port))
+			if earlier == nil || earlier.TargetPort == port.TargetPort || port.TargetPort.Type != intstr.Int {
+				continue
+			}
+			message, isMoved := r.describeMove([2]*dataplane.Service{old, svc}, [2]*corev1.ServicePort{earlier, port})
+			if isMoved {
+				warnings = append(warnings, riskWarning(result.WarnMovedTargetPort, svc.Ref().Source, message))
+			}
+		}
+	}
+	return warnings
+}
+
+// describeMove takes a Service and its port in both meshes.
+func (r *risks) describeMove(svc [2]*dataplane.Service, port [2]*corev1.ServicePort) (message effect.Message, isMoved bool) {
+	replacements := r.networks[reach.Head].Backends(svc[reach.Head])
+	for _, pod := range r.networks[reach.Base].Backends(svc[reach.Base]) {
+		from, to := dataplane.TargetPort(port[reach.Base], pod), dataplane.TargetPort(port[reach.Head], pod)
+		before, listened := containerPort(pod, from)
+		_, alreadyListens := containerPort(pod, to)
+		staysSelected := snapshot.Selects(svc[reach.Head].Spec.Selector, pod.Labels)
+		isListener := pod.Proxy().Kind != mesh.RouterProxy && !pod.Placeholder() // a gateway's listeners follow its Service
+		if !listened || alreadyListens || !staysSelected || !isListener || r.selected != nil && !r.selected.has(pod) {
+			continue
+		}
+		for _, replacement := range replacements {
+			after, listens := containerPort(replacement, to)
+			if !listens {
+				continue
+			}
+			message = effect.Problem("The old pods of %s/%s refuse requests during the rollout, because targetPort moves from %d to %d.",
+				svc[reach.Head].Namespace, svc[reach.Head].Name, from, to)
+			if before.Name != "" && before.Name == after.Name {
+				return message.Next("Set targetPort to the port's name, %s.", before.Name), true
+			}
+			return message.Next("Deploy a named container port first, and use that name as targetPort."), true
+		}
+	}
+	return message, false
+}
+
+func containerPort(pod *dataplane.Pod, number int) (port snapshot.ContainerPort, isDeclared bool) {
+	i := slices.IndexFunc(pod.Ports, func(p snapshot.ContainerPort) bool { return p.Port == number })
+	if i < 0 {
+		return port, false
+	}
+	return pod.Ports[i], true
+}

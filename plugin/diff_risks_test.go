@@ -1,0 +1,139 @@
+package plugin_test
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+)
+
+// riskCase is a change that passes. It has one warning that matches want, or none if want is empty.
+type riskCase struct{ before, after, want string }
+
+func runRiskCases(t *testing.T, mesh string, cases map[string]riskCase) {
+	t.Helper()
+	for name, c := range cases {
+		t.Run(name, func(t *testing.T) {
+			status, stdout, stderr := run(t, "diff", manifestFile(t, mesh+c.before), manifestFile(t, mesh+c.after), "--fail-on", "never", "-o", "json")
+			var d result.Diff
+			if err := json.Unmarshal([]byte(stdout), &d); err != nil || status != 0 {
+				t.Fatalf("exit status %d, %v\n%s", status, err, stderr)
+			}
+			if len(d.Warnings) != min(1, len(c.want)) {
+				t.Fatalf("warnings: %+v\nwant: %s", d.Warnings, c.want)
+			}
+			if c.want != "" {
+				expectText(t, d.Warnings[0].Text, c.want)
+			}
+		})
+	}
+}
+
+var openMesh = meshtest.Namespaces("shop", "data", "ops") + httpApplication("shop/web") + httpApplication("data/stock")
+
+func gatewayWithHosts(serviceType, hosts string) string {
+	return meshtest.GatewayWorkload("ops/ingress") +
+		meshtest.Object("Service", "ops/ingress", "type: "+serviceType, "selector: {app: ingress}, ports: [{name: http, port: 80, targetPort: 8080}]") +
+		meshtest.Object("Gateway", "ops/public", "selector: {app: ingress}",
+			"servers: [{port: {number: 80, name: http, protocol: HTTP}, hosts: ["+hosts+"]}]")
+}
+
+func routeFromOutside(name, host, backend string) string {
+	return meshtest.Object("VirtualService", name, "hosts: ["+host+"], gateways: [ops/public], http: [{route: [{destination: {host: "+backend+"}}]}]")
+}
+
+func TestFirstRouteFromOutside(t *testing.T) {
+	gateway, internal := gatewayWithHosts("LoadBalancer", "'*'"), gatewayWithHosts("ClusterIP", "'*'")
+	route, site := routeFromOutside("data/stock", "stock.example.com", "stock"), routeFromOutside("shop/site", "www.example.com", "web")
+	withPath := strings.Replace(site, "http: [", "http: [{match: [{uri: {prefix: /stock}}], route: [{destination: {host: stock.data.svc.cluster.local}}]}, ", 1)
+	alias := meshtest.Object("Service", "data/stock-v2", "selector: {app: stock}, ports: [{name: http, port: 80}]")
+	tokens := meshtest.Object("RequestAuthentication", "data/stock", "jwtRules: [{issuer: login, jwksUri: 'https://login.example.com/keys'}]")
+	const withToken = "{from: [{source: {requestPrincipals: ['*']}}]}"
+	needsToken, healthIsOpen := tokens+stockPolicy(withToken), tokens+stockPolicy(withToken, "{to: [{operation: {paths: [/healthz]}}]}")
+	closed := stockPolicy(ruleFor("web", "methods: [GET]"))
+	office := meshtest.Object("AuthorizationPolicy", "ops/office", "rules: [{from: [{source: {remoteIpBlocks: [203.0.113.0/24]}}]}]")
+	gatewayAPI := customResource("gateway.networking.k8s.io/v1", "Gateway", "data/public",
+		"gatewayClassName: istio, listeners: [{name: http, port: 80, protocol: HTTP}]")
+	httpRoute := customResource("gateway.networking.k8s.io/v1", "HTTPRoute", "data/stock",
+		"parentRefs: [{name: public}], hostnames: [stock.example.com], rules: [{backendRefs: [{name: stock, port: 80}]}]")
+	balancer := meshtest.Object("Service", "data/stock-lb", "type: LoadBalancer, selector: {app: stock}, ports: [{name: http, port: 80}]")
+	const open = `^data/stock becomes reachable from outside the cluster, without a token, at stock.example.com\.$`
+	runRiskCases(t, openMesh, map[string]riskCase{
+		"new route":              {gateway, gateway + route, open},
+		"new gateway":            {"", gateway + route, open},
+		"HTTPRoute":              {gatewayAPI, gatewayAPI + httpRoute, open},
+		"Gateway gains the host": {gatewayWithHosts("LoadBalancer", "www.example.com") + route, gateway + route, open},
+		"gateway is exposed":     {internal + route, gateway + route, open},
+		"path of another host":   {gateway + site, gateway + withPath, `^data/stock .*without a token, at www.example.com`},
+		"load balancer":          {"", balancer, `^data/stock-lb .*at its own load balancer`},
+		"token":                  {gateway + needsToken, gateway + needsToken + route, `cluster, only with a token, at`},
+		"token for most paths":   {gateway + healthIsOpen, gateway + healthIsOpen + route, `only some requests need a token`},
+		"optional token":         {gateway + tokens, gateway + tokens + route, open},
+		"some addresses":         {gateway + office, gateway + office + route, `only from certain addresses`},
+		"second host":            {gateway + route, gateway + route + routeFromOutside("data/more", "more.example.com", "stock"), ""},
+		"same pods":              {gateway + route, gateway + alias + routeFromOutside("data/stock", "stock.example.com", "stock-v2"), ""},
+		"internal gateway":       {internal, internal + route, ""},
+		"denied":                 {gateway + closed, gateway + closed + route, ""},
+	})
+}
+
+func TestImportOfAHostThatDeniesTheClient(t *testing.T) {
+	sidecar := func(selector, hosts string) string {
+		return meshtest.Object("Sidecar", "shop/own", selector, "egress: [{hosts: [istio-system/*, "+hosts+"]}]")
+	}
+	const own, stock = "workloadSelector: {labels: {app: worker}}", "data/stock.data.svc.cluster.local"
+	worker, caller := workerKinds["Deployment"](""), workerCalling("http://stock.data")
+	without, with := sidecar(own, "./*"), sidecar(own, stock)
+	denies := worker + stockPolicy(ruleFor("web", "methods: [GET]"), "{to: [{operation: {paths: [/healthz]}}]}")
+	deniesCaller := caller + stockPolicy(ruleFor("web", "methods: [GET]"))
+	allows := worker + stockPolicy(ruleFor("worker", "paths: [/api/*]"))
+	blocks := worker + customResource("networking.k8s.io/v1", "NetworkPolicy", "data/closed", "podSelector: {}")
+	const want = `^A Sidecar now imports stock.data for shop/worker, but AuthorizationPolicy data/stock denies the requests \(403\)\.$`
+	cases := map[string]riskCase{
+		"denied":               {denies + without, denies + with, want},
+		"NetworkPolicy":        {blocks + without, blocks + with, `NetworkPolicy data/closed blocks`},
+		"some paths work":      {allows + without, allows + with, ""},
+		"wildcard":             {denies + without, denies + sidecar(own, "data/*"), ""},
+		"Sidecar of namespace": {denies + sidecar("", "./*"), denies + sidecar("", stock), ""},
+		"suggest narrows":      {denies, denies + with, ""},
+		"suggest keeps a call": {deniesCaller + without, deniesCaller + with, ""},
+		"reported as failure":  {denies + without, deniesCaller + with, ""},
+	}
+	t.Run("ALLOW_ANY", func(t *testing.T) { runRiskCases(t, openMesh, cases) })
+	t.Run("REGISTRY_ONLY", func(t *testing.T) { runRiskCases(t, registryOnlyMesh, cases) })
+}
+
+func TestTargetPortMovesWithItsContainer(t *testing.T) {
+	server := func(ports, target string) string {
+		return workerKinds["Deployment"]("ports: ["+ports+"]") +
+			meshtest.Object("Service", "shop/worker", "selector: {app: worker}, ports: [{name: http, port: 80, targetPort: "+target+"}]")
+	}
+	const old, moved = "{containerPort: 8080}", "{containerPort: 9090}"
+	const oldNamed, movedNamed = "{name: api, containerPort: 8080}", "{name: api, containerPort: 9090}"
+	const problem = `^The old pods of shop/worker refuse requests during the rollout, because targetPort moves from 8080 to 9090\. `
+	runRiskCases(t, openMesh, map[string]riskCase{
+		"unnamed":          {server(old, "8080"), server(moved, "9090"), problem + "Deploy a named container port first"},
+		"named":            {server(oldNamed, "8080"), server(movedNamed, "9090"), problem + "Set targetPort to the port's name, api"},
+		"name is dropped":  {server(oldNamed, "api"), server(movedNamed, "9090"), problem},
+		"advice followed":  {server(oldNamed, "8080"), server(movedNamed, "api"), ""},
+		"both ports exist": {server(old+", "+moved, "8080"), server(moved, "9090"), ""},
+		"same number":      {server(oldNamed, "api"), server(oldNamed, "8080"), ""},
+	})
+}
+
+func TestEntryCapturesAPort(t *testing.T) {
+	entry := func(fields string) string {
+		return meshtest.Object("ServiceEntry", "shop/vendor", "hosts: [db.vendor.example], ports: [{number: 5432, name: tcp, protocol: TCP}]", fields)
+	}
+	const want = `^ServiceEntry shop/vendor captures every connection to an undeclared host on port 5432, also in other namespaces\.`
+	runRiskCases(t, openMesh, map[string]riskCase{
+		"new":           {"", entry("resolution: DNS"), want},
+		"exported":      {entry("resolution: DNS, exportTo: [.]"), entry("resolution: DNS"), want},
+		"addresses":     {"", entry("resolution: DNS, addresses: [203.0.113.7]"), ""},
+		"own namespace": {"", entry("resolution: DNS, exportTo: [.]"), ""},
+		"forwards":      {"", entry("resolution: NONE"), ""},
+		"unchanged":     {entry("resolution: DNS"), entry("resolution: DNS") + httpApplication("ops/new"), ""},
+	})
+}
