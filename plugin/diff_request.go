@@ -24,7 +24,7 @@ func (f *diffFlags) request(ctx context.Context, g *global) (settings.Request, e
 		LintSkip: f.lint.skip, LintSeverity: f.lint.severities, LintBudget: f.lint.budget,
 	}
 	r.FromBase = f.sides.settingsFrom == "base"
-	r.FromMergeBase = f.accept.reason != ""
+	r.FromMergeBase = f.accept.reason != "" || f.output == "patch"
 	r.TrafficFiles = f.traffic.files
 	r.NoSavedTraffic = f.traffic.specified()
 	if f.output == "sarif" || f.output == "github" || f.reportDir != "" {
