@@ -72,19 +72,28 @@ func reportWithoutLayers(t *testing.T, command string) (report map[string]any) {
 	return report
 }
 
-func checkSameReport(t *testing.T, undivided string, divided ...string) {
+// checkSameReport compares the reports of some commands with that of undivided, apart from the exempt keys.
+func checkSameReport(t *testing.T, undivided string, exempt []string, divided ...string) {
 	t.Helper()
 	want := reportWithoutLayers(t, undivided)
+	isExempt := func(key string, _ any) bool { return slices.Contains(exempt, key) }
 	for _, command := range divided {
-		got := reportWithoutLayers(t, command)
-		// A patch edits only the head's own files, so it adds a policy where it cannot edit one of another layer.
-		isOtherRepair := func(key string, _ any) bool {
-			return got["patch"] != want["patch"] && (key == "patch" || key == "repair")
-		}
-		if difference := cmp.Diff(want, got, cmpopts.IgnoreMapEntries(isOtherRepair)); difference != "" {
+		if difference := cmp.Diff(want, reportWithoutLayers(t, command), cmpopts.IgnoreMapEntries(isExempt)); difference != "" {
 			t.Errorf("%s differs from %s:\n%.2000s", command, undivided, difference)
 		}
 	}
+}
+
+// repairsOtherLayer reports whether the patch of a command edits or adjoins a file that the divided head lacks.
+// A patch edits only the head's own files, so it must then add a resource elsewhere, or be omitted.
+func repairsOtherLayer(t *testing.T, undivided string, files repository) bool {
+	t.Helper()
+	fixes, _ := reportWithoutLayers(t, undivided)["repair"].([]any)
+	return slices.ContainsFunc(fixes, func(item any) bool {
+		fix := item.(map[string]any)
+		source, _ := fix["object"].(map[string]any)["source"].(map[string]any)
+		return fix["field"] == "" || files[fmt.Sprint("rest/", source["file"])] != ""
+	})
 }
 
 func TestDivisionChangesNoReport(t *testing.T) {
@@ -108,10 +117,14 @@ func TestDivisionChangesNoReport(t *testing.T) {
 			}
 			t.Chdir(files.with(nil).write(t, t.TempDir()))
 			const diff = "diff --fail-on lost,unreachable "
-			checkSameReport(t, diff+"--base all-old --head all-new", diff+"--on rest --base old --head new",
+			var exempt []string
+			if repairsOtherLayer(t, diff+"--base all-old --head all-new", files) {
+				exempt = []string{"patch", "repair"}
+			}
+			checkSameReport(t, diff+"--base all-old --head all-new", exempt, diff+"--on rest --base old --head new",
 				diff+"--on all-old --base old --head new", diff+"--base all-old -f new/*"+applied, diff+"--on all-old -f new"+applied)
-			checkSameReport(t, "scope -f all-new", "scope -f new --on rest")
-			checkSameReport(t, "lint -f all-new", "lint -f new --on rest")
+			checkSameReport(t, "scope -f all-new", nil, "scope -f new --on rest")
+			checkSameReport(t, "lint -f all-new", nil, "lint -f new --on rest")
 		})
 	}
 }
@@ -257,6 +270,6 @@ func TestIstiodVariablesFromAnotherLayer(t *testing.T) {
 		"rest/mesh.yaml": mesh, "new/flags.yaml": flags, "all-new/mesh.yaml": mesh, "all-new/flags.yaml": flags,
 		"all-old/mesh.yaml": mesh, "all-old/flags.yaml": strings.Replace(flags, "true", "false", 1),
 	}.write(t, t.TempDir()))
-	checkSameReport(t, "scope -f all-new", "scope -f new --on rest", "scope -f new --on all-old")
-	checkSameReport(t, "diff --base all-old --head all-new", "diff --base all-old -f new/flags.yaml")
+	checkSameReport(t, "scope -f all-new", nil, "scope -f new --on rest", "scope -f new --on all-old")
+	checkSameReport(t, "diff --base all-old --head all-new", nil, "diff --base all-old -f new/flags.yaml")
 }
