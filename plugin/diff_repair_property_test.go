@@ -31,6 +31,9 @@ type guardedApp struct {
 	exportTo                 []string // nil: everywhere
 	versions, subsets, route []string
 	isPublic, hasGrant       bool
+	// adminDenial has the fields of a DENY rule for /admin, apart from its path. It is nil if there is no such rule.
+	adminDenial        *string
+	admitsOnlyWaypoint bool
 }
 
 func (a *guardedApp) host() string { return a.name + "." + a.namespace + ".svc.cluster.local" }
@@ -185,6 +188,14 @@ func (m *guardedMesh) policiesOf(a *guardedApp) string {
 		text += meshtest.Object("AuthorizationPolicy", name+"-blocked", target, "action: DENY",
 			"rules: [{from: [{source: {principals: "+joinEach(a.denied, strconv.Quote)+"}}]}]")
 	}
+	if a.adminDenial != nil {
+		text += meshtest.Object("AuthorizationPolicy", name+"-no-admin", target, "action: DENY",
+			"rules: [{"+*a.adminDenial+"to: [{operation: {paths: ['/admin*']}}]}]")
+	}
+	if a.admitsOnlyWaypoint {
+		text += meshtest.Object("AuthorizationPolicy", name+"-pods", "selector: "+selector,
+			"rules: [{from: [{source: {principals: [cluster.local/ns/"+a.namespace+"/sa/waypoint]}}]}]")
+	}
 	if !m.networkPolicies {
 		return text
 	}
@@ -315,11 +326,7 @@ func testPatch(t *testing.T, m *guardedMesh, change everydayChange) {
 	if companion == nil {
 		return
 	}
-	apply := exec.CommandContext(t.Context(), "git", "apply")
-	apply.Stdin = strings.NewReader(patch)
-	if output, err := apply.CombinedOutput(); err != nil {
-		t.Fatalf("%s%s", output, patch)
-	}
+	applyPatch(t, patch)
 	if status, report, _ := run(t, check...); status != 0 {
 		t.Errorf("exit status %d with the patch\n%s%s", status, patch, report)
 	}
@@ -333,6 +340,83 @@ func testPatch(t *testing.T, m *guardedMesh, change everydayChange) {
 	companion()
 	if got, want := grantsOf(t, head), grantsOf(t, save("wanted")); !got.Equal(want) {
 		t.Errorf("the patch also allows %v, and lacks %v\n%s", sets.List(got.Difference(want)), sets.List(want.Difference(got)), patch)
+	}
+}
+
+func applyPatch(t *testing.T, patch string) {
+	t.Helper()
+	apply := exec.CommandContext(t.Context(), "git", "apply")
+	apply.Stdin = strings.NewReader(patch)
+	if output, err := apply.CombinedOutput(); err != nil {
+		t.Fatalf("%s%s", output, patch)
+	}
+}
+
+// The law: if a server has other clients, a patch lets the new one send no request that they cannot.
+func TestPatchGivesNoMoreThanOtherClientsHave(t *testing.T) {
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip("no git program")
+	}
+	denials := map[string]func(client *guardedApp) string{
+		"everyone":  func(*guardedApp) string { return "" },
+		"principal": func(c *guardedApp) string { return "from: [{source: {principals: [" + c.principal() + "]}}], " },
+		"condition": func(c *guardedApp) string {
+			return "when: [{key: source.serviceAccount, values: [" + c.namespace + "/" + c.account + "]}], "
+		},
+	}
+	for i, denied := range slices.Sorted(maps.Keys(denials)) {
+		for j, plane := range []dataPlane{withSidecars, withWaypoints} {
+			for k, isRoute := range []bool{false, true} {
+				for round := range meshtest.Seeds(1, 8) {
+					seed := round*100 + uint64(4*i+2*j+k)
+					t.Run(fmt.Sprint(denied, "/", plane, "/route ", isRoute, "/", seed), func(t *testing.T) {
+						m := newGuardedMesh(seed, plane)
+						old, server := m.apps[0], m.apps[1]
+						server.adminDenial = new(denials[denied](old))
+						server.admitsOnlyWaypoint = plane == withWaypoints && (int(round)+i)%2 == 0
+						isSafe := denied == "everyone" && (!isRoute || plane == withSidecars)
+						testNewClientIsLimited(t, m, isRoute, isSafe)
+					})
+				}
+			}
+		}
+	}
+}
+
+// testNewClientIsLimited gives the second application a new client. The first application calls it already.
+func testNewClientIsLimited(t *testing.T, m *guardedMesh, isRoute, needsPatch bool) {
+	t.Chdir(t.TempDir())
+	old, server, stranger := m.apps[0], m.apps[1], m.apps[2+m.IntN(2)]
+	base := saveMesh(t, "before", m.String(), true, false)
+	client, url := stranger.namespace+"/"+stranger.name+"-v1", "http://"+server.host()
+	if isRoute {
+		server.isPublic, client, url = true, "edge/public-istio", "http://shop.example.com"
+	} else {
+		stranger.urls = append(stranger.urls, url)
+	}
+	head := saveMesh(t, "after", m.String(), true, false)
+	check := []string{"diff", base[1], head[1], "--fail-on", "lost,unreachable"}
+	status, patch, _ := run(t, append(check, "-o", "patch")...)
+	if status != 1 || needsPatch && patch == "" {
+		_, report, stderr := run(t, check...)
+		t.Fatalf("exit status %d, want 1 and a patch: %t\n%s%s", status, needsPatch, report, stderr)
+	}
+	if patch == "" {
+		return
+	}
+	applyPatch(t, patch)
+	canSend := func(client, url, method string) bool {
+		status, _, _ := run(t, append([]string{"explain", client, url, "-X", method}, head...)...)
+		return status == 0
+	}
+	if !canSend(client, url+"/orders/7", "POST") {
+		t.Errorf("%s cannot send an ordinary request\n%s", client, patch)
+	}
+	for _, request := range [][2]string{{"GET", "/admin"}, {"DELETE", "/orders/7"}} {
+		method, path := request[0], request[1]
+		if canSend(client, url+path, method) && !canSend(old.namespace+"/"+old.name+"-v1", "http://"+server.host()+path, method) {
+			t.Errorf("only %s can send %s %s\n%s", client, method, path, patch)
+		}
 	}
 }
 

@@ -152,12 +152,27 @@ func TestRepairedRenameHasNoWarning(t *testing.T) {
 
 func TestRepairAdmitsNoExcludedClient(t *testing.T) {
 	for exception, want := range map[string]string{
-		"notPrincipals: [cluster.local/ns/shop/sa/worker]": `a rule excludes shop/worker by name`,
-		"notNamespaces: ['sh*']":                           `a rule excludes shop/worker by name`,
-		"namespaces: [tools], notPrincipals: ['*/sa/web']": `To keep the change`,
+		"notPrincipals: [cluster.local/ns/shop/sa/worker]":   `a rule excludes shop/worker by name`,
+		"notServiceAccounts: [shop/worker]":                  `a rule excludes shop/worker by name`,
+		"serviceAccounts: [a], notServiceAccounts: [worker]": `To keep the change`, // that account is in the policy's namespace
+		"notNamespaces: ['sh*']":                             `a rule excludes shop/worker by name`,
+		"namespaces: [tools], notPrincipals: ['*/sa/web']":   `To keep the change`,
 	} {
 		policy := stockPolicy("{from: [{source: {" + exception + "}}]}")
 		expectText(t, failedReport(t, policy, policy+workerCalling("http://stock.data")), want)
+	}
+}
+
+func TestRepairAdmitsClientOfStatefulSet(t *testing.T) {
+	server := customResource("apps/v1", "StatefulSet", "data/queue", "serviceName: queue, replicas: 3, "+
+		"selector: {matchLabels: {app: queue}}, "+
+		"template: {metadata: {labels: {app: queue}}, spec: {containers: [{name: app, image: app}]}}") +
+		meshtest.Object("Service", "data/queue", "clusterIP: None, selector: {app: queue}, ports: [{name: tcp, port: 9092}]") +
+		meshtest.Object("AuthorizationPolicy", "data/queue", "selector: {matchLabels: {app: queue}}",
+			"rules: [{from: [{source: {serviceAccounts: [shop/web]}}]}]")
+	for _, host := range []string{"queue", "queue-1.queue"} {
+		client := workerCalling(host + ".data.svc.cluster.local:9092")
+		expectText(t, failedReport(t, server, server+client), `apply the patch`, `lets shop/worker reach data/queue on port 9092`)
 	}
 }
 

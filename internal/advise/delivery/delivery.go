@@ -119,9 +119,23 @@ type Options struct {
 	Selected     string   // the name of an environment; can be empty
 	Exclude      []string // the paths that belong to no environment
 
+	// Extent is how much of the repository is searched for other deployers.
+	Extent Extent
+	// DefaultExportTo is the mesh's defaultServiceExportTo.
+	DefaultExportTo []string
+
 	// Repairs reports that the changes only add hosts. A repair never copies a Sidecar that has a source.
 	Repairs bool
 }
+
+// Extent is a part of a repository.
+type Extent int
+
+// The extents. OnlyInput is enough to name places, but not to check an edit.
+const (
+	WholeRepository Extent = iota
+	OnlyInput
+)
 
 // Repository is the state of the files before the changes.
 type Repository struct {

@@ -1,10 +1,10 @@
 package delivery
 
 import (
-	"bytes"
 	"cmp"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -21,13 +21,16 @@ func (pl *placer) placeEdits(t *task, o *object) {
 	isDefinition := func(f *file) bool {
 		return slices.ContainsFunc(pl.objectsOf(o.deployer), func(other *object) bool { return other.path == f.path })
 	}
-	isOtherResource := func(m manifest) bool { return m.id.Kind == o.id.Kind && !mightRenderAs(m.id.Name, o.id.Name) }
+	isOtherResource := func(m manifest) bool {
+		isOtherRelease := m.id.Kind == o.deployer.Manifest.Kind && m.id.Kind != "Kustomization" && !o.deployer.isDeclaredBy(m.id)
+		return isOtherRelease || m.id.Kind == o.id.Kind && !mightRenderAs(m.id.Name, o.id.Name)
+	}
 	inputs := slices.DeleteFunc(pl.editableInputs(t.Change, o.deployer), isDefinition)
 	for _, r := range changedLists(o.value(), t.edited(o.value())) {
 		for _, f := range inputs {
 			for i, d := range f.documents {
 				if r.occursIn(d.value) && !slices.ContainsFunc(d.manifests, isOtherResource) {
-					t.methods = append(t.methods, method{kind: editValue, file: f, position: position{document: i}, replacement: r})
+					t.methods = append(t.methods, method{kind: editValue, file: f, position: position{document: i}, rewrite: r.applyTo})
 				}
 			}
 		}
@@ -40,8 +43,12 @@ func (pl *placer) placeEdits(t *task, o *object) {
 // editableInputs returns the YAML files of a deployer: its manifests, patches and values.
 func (pl *placer) editableInputs(c *Change, d *deployer) (files []*file) {
 	names := slices.Sorted(maps.Keys(d.reads))
-	if bytes.Contains(d.Manifest.Text, []byte("values")) {
-		names = append(names, pl.realPath(d.Manifest.Source.File))
+	for _, r := range releasesOf(d) {
+		for _, l := range slices.Backward(pl.layersOf(r)) {
+			if l.root != nil && l.values() != nil {
+				names = append(names, l.file.path)
+			}
+		}
 	}
 	if d.root.layout == render.Chart && !pl.servesOtherReleases(d) {
 		names = append(names, slashpath.Join(d.root.dir, "values.yaml"))
@@ -61,6 +68,20 @@ func (pl *placer) editableInputs(c *Change, d *deployer) (files []*file) {
 func (pl *placer) servesOtherReleases(d *deployer) bool {
 	isInEnvironment := func(other *deployer) bool { return other.view == d.view }
 	return d.root.layout == render.Chart && slices.ContainsFunc(pl.sharers(d, slashpath.Join(d.root.dir, "Chart.yaml")), isInEnvironment)
+}
+
+// isBoundToNamespace reports a resource of a chart that can have only one release, because its policies spell out its namespace.
+// No other chart takes a literal resource. Every release would render it, even one that no file declares.
+func (pl *placer) isBoundToNamespace(o *object) bool {
+	d := o.deployer
+	if d.root.layout != render.Chart || len(pl.sharers(d, slashpath.Join(d.root.dir, "Chart.yaml"))) > 0 {
+		return false
+	}
+	isUnread := func(at source.Path) bool { return !d.reads[pl.realPath(at.Key())] }
+	name := regexp.QuoteMeta(o.document.Namespace)
+	literal := regexp.MustCompile(`/ns/` + name + `/|kubernetes\.io/metadata\.name"?: *["']?` + name + `(?:[^\w-]|$)`)
+	hasLiteral := func(other *object) bool { return isManifest(other.path) && literal.Match(pl.fileAt(other.path).raw) }
+	return !slices.ContainsFunc(d.Root.Dir.Join("values[-_.]*.y*ml").Glob(), isUnread) && slices.ContainsFunc(pl.objectsOf(d), hasLiteral)
 }
 
 // ownersOf returns the workload that a new resource configures, and then a similar resource in its namespace.
@@ -113,7 +134,7 @@ func (pl *placer) placeBeside(t *task, owner *object) {
 		add(text, func() { pl.addFilesBeside(t, own) })
 	}
 	isInRoot := d.root.layout == render.Kustomization && slashpath.Dir(own.path) == d.root.dir && len(t.methods) > 0
-	if !isInRoot && d.root.layout != render.PlainFiles && !pl.servesOtherReleases(d) {
+	if !isInRoot && d.root.layout == render.Kustomization || pl.isBoundToNamespace(owner) {
 		text := t.Manifest
 		if d.root.namespace != "" || d.isChart() || omitsNamespace && owner.document.Namespace == d.view.options.Namespace {
 			text = withoutNamespace

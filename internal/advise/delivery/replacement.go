@@ -5,10 +5,9 @@ import (
 	"maps"
 	"path"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
-
-	kyaml "sigs.k8s.io/yaml"
 
 	"github.com/mesh-audit/mesh-audit/internal/lib/yamledit"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
@@ -61,9 +60,7 @@ func (r replacement) applyTo(value any) any {
 		}
 		return out
 	case string:
-		var inner any
-		isYAML := strings.Contains(value, "\n") && kyaml.Unmarshal([]byte(value), &inner) == nil
-		if _, isText := inner.(string); isYAML && !isText && r.occursIn(inner) {
+		if inner := embeddedIn(value); r.occursIn(inner) {
 			text, _ := yamledit.Rewrite(value, r.applyTo(inner)) // otherwise, the rendering lacks the edit
 			return cmp.Or(text, value)
 		}
@@ -71,18 +68,26 @@ func (r replacement) applyTo(value any) any {
 	return value
 }
 
-func (d *draft) editValue(document int, r replacement) error {
+func (d *draft) editValue(document int, rewrite func(any) any) error {
 	if kustomize.IsFileName(path.Base(d.path)) { // other methods edit its lists too
-		for key := range d.kustomizationFields() {
-			if r.occursIn(itemsAt(d.kustomizationFields(), key)) {
-				d.editList(key, func(items []any) []any { return r.applyTo(items).([]any) })
-			}
+		if d.fields == nil {
+			d.fields = d.kustomizationFields()
 		}
+		d.fields = rewrite(d.fields).(map[string]any)
 		return nil
 	}
-	_, value, _, err := parseDocument(d.texts[document])
-	if err == nil {
-		d.texts[document], err = yamledit.Rewrite(d.texts[document], r.applyTo(value))
+	text := d.texts[document]
+	_, value, _, err := parseDocument(text)
+	if fields, _ := value.(map[string]any); err == nil && len(fields) == 0 { // a values file can be empty
+		d.texts[document] = emptyMapping.ReplaceAllString(text, "")
+		if d.texts[document] != "" && !strings.HasSuffix(d.texts[document], "\n") {
+			d.texts[document] += "\n"
+		}
+		d.texts[document] += yamledit.Format(rewrite(nil), "")
+	} else if err == nil {
+		d.texts[document], err = yamledit.Rewrite(text, rewrite(value))
 	}
 	return err
 }
+
+var emptyMapping = regexp.MustCompile(`(?m)^\{\}[ \t]*\n?`)

@@ -230,6 +230,8 @@ func (sc *scanner) viewSurroundings(ctx context.Context) (*view, error) {
 	top := sc.top()
 	dir := top.Key()
 	switch {
+	case sc.options.Extent == OnlyInput:
+		return &view{}, nil
 	case !sc.isEverywhere && sc.local.Contains(sc.path): // only other ignored files can refer to the target
 		for dir = sc.path; sc.local.Contains(slashpath.Dir(dir)); {
 			dir = slashpath.Dir(dir)

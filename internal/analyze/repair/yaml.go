@@ -13,15 +13,15 @@ import (
 
 type fields = map[string]any
 
-// flow writes a value as YAML on one line.
-func flow(value any) string {
+// Flow writes a value as YAML on one line.
+func Flow(value any) string {
 	var items []string
 	switch value := decoded(value).(type) {
 	case fields:
 		return "{" + strings.Join(entries(value), ", ") + "}"
 	case []any:
 		for _, item := range value {
-			items = append(items, flow(item))
+			items = append(items, Flow(item))
 		}
 		return "[" + strings.Join(items, ", ") + "]"
 	case string:
@@ -35,7 +35,7 @@ func flow(value any) string {
 
 func entries(mapping fields) (lines []string) {
 	for _, key := range slices.Sorted(maps.Keys(mapping)) {
-		lines = append(lines, yamltext.String(key)+": "+flow(mapping[key]))
+		lines = append(lines, yamltext.String(key)+": "+Flow(mapping[key]))
 	}
 	return lines
 }

@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/advise/delivery"
 )
 
 // markGuessedNamespaces marks the requests from and to namespace default, if manifests are there only because they name none.
@@ -33,7 +34,7 @@ func (r runner) locateMissingEntries(ctx context.Context, checks []*Check) {
 	if len(checks) == 0 {
 		return
 	}
-	repository, err := r.openRepository(ctx, checks)
+	repository, err := r.openRepository(ctx, checks, delivery.OnlyInput)
 	if err != nil {
 		return
 	}

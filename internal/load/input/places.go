@@ -54,6 +54,17 @@ func (p *Places) inside(name string) (string, bool) {
 	return inside, fs.ValidPath(inside) && name != generator.OutputName
 }
 
+// InReport returns a place on the disk as rewrite would. p can be nil.
+func (p *Places) InReport(at result.Source) result.Source {
+	if p == nil || at.File == "" {
+		return at
+	}
+	if name, isInside := p.inside(at.File); isInside {
+		at.File = name
+	}
+	return at
+}
+
 // rewrite makes the places of what was read from the disk paths from the root;
 // a nil p leaves them as the user named them.
 func (p *Places) rewrite(r *load.Result) {

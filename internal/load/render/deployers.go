@@ -50,10 +50,11 @@ type Deployer struct {
 	// PublicVariables are the Flux variables whose values are in the repository, in plain text.
 	PublicVariables []string
 
-	Failure    string // why it cannot be rendered; empty if it can
-	Releases   []release.Release
-	Unrendered []release.Release // the parts that Documents omits
-	NoPruning  string            // why removed resources stay in the cluster; empty if they do not
+	Failure       string // why it cannot be rendered; empty if it can
+	Releases      []release.Release
+	Unrendered    []release.Release // the parts that Documents omits
+	Installations []Installation    // the releases that Documents has
+	NoPruning     string            // why removed resources stay in the cluster; empty if they do not
 }
 
 // Deployers renders the input, and returns what each deployer produces, for all environments and destinations.
@@ -114,6 +115,7 @@ func (s *step) asDeployer() Deployer {
 	d.PublicVariables = s.substitution.public
 	d.Manifest = s.controller
 	d.Releases = s.releases
+	d.Installations = s.renderedInstallations()
 	d.ClusterDir = clusterDirectory(s.entry.path).Key()
 	if s.controller.Kind != "" || s.entry.kind == releaseEntry {
 		d.Controller = s.managedBy()
