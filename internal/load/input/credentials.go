@@ -13,7 +13,13 @@ import (
 // maskReport gives an earlier saved report the current masks, and returns its credentials. The digests stay as they are.
 // other is the mesh that it is compared with, and can be nil.
 func maskReport(report *result.Audit, other *snapshot.Snapshot) *credential.Known {
-	if report == nil || report.ObjectsFormat >= snapshot.CurrentMasksFormat {
+	if report == nil {
+		return nil
+	}
+	for i := range report.Gaps { // they can have the URL of a chart repository
+		effect.EditGap(&report.Gaps[i], credential.MaskURLs)
+	}
+	if report.ObjectsFormat >= snapshot.CurrentMasksFormat {
 		return nil
 	}
 	m := snapshot.NewMasker()

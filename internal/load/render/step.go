@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 	"github.com/mesh-audit/mesh-audit/internal/resource/reconciler"
 	"github.com/mesh-audit/mesh-audit/internal/resource/release"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
@@ -139,12 +140,14 @@ var (
 )
 
 // withoutCredentials removes the user, password and query from each URL in a text. Any parameter can be an access token.
+// It masks the random segments of a path, where some chart repositories have their tokens.
 func withoutCredentials(text string) string {
-	return urlWithQuery.ReplaceAllStringFunc(urlCredentials.ReplaceAllString(text, "://"), func(url string) string {
+	text = urlWithQuery.ReplaceAllStringFunc(urlCredentials.ReplaceAllString(text, "://"), func(url string) string {
 		address, query, _ := strings.Cut(url, "?")
 		kept := slices.DeleteFunc(strings.Split(query, "&"), func(parameter string) bool { return !publicParameter.MatchString(parameter) })
 		return strings.TrimSuffix(address+"?"+strings.Join(kept, "&"), "?")
 	})
+	return credential.MaskURLs(text)
 }
 
 // omit reports a release or source whose resources are missing from the result.

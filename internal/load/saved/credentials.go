@@ -7,7 +7,9 @@ import (
 	"strconv"
 
 	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
+	"github.com/mesh-audit/mesh-audit/internal/resource/release"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // credentials codes which masked values match which conditions. It never codes a credential.
@@ -68,8 +70,29 @@ func tableOfFormat19(c *coder, t **credential.Table) {
 func (m *Mesh) mask() {
 	for _, cluster := range m.Snapshot.Clusters() {
 		cluster.MaskCredentials()
+		maskSources(cluster)
+	}
+	if m.Manifests != nil {
+		for i := range m.Manifests.Releases { // the name of a remote Kustomize resource is its URL
+			r := &m.Manifests.Releases[i]
+			r.Name = credential.MaskURLs(r.Name)
+		}
 	}
 	for i := range m.Diagnostics {
 		m.Diagnostics[i].Text = snapshot.NewMasker().Scrub(m.Diagnostics[i].Text)
+	}
+}
+
+// maskSources masks what a snapshot has of the charts and remote resources that were not rendered.
+func maskSources(s *snapshot.Snapshot) {
+	for i := range s.Gaps {
+		effect.EditGap(&s.Gaps[i], credential.MaskURLs)
+	}
+	for _, key := range slices.Collect(maps.Keys(s.Elsewhere)) {
+		if key.Kind == release.ChartRoute {
+			delete(s.Elsewhere, key)
+			key.Name = release.MaskHost(key.Name)
+			s.Elsewhere[key] = true
+		}
 	}
 }

@@ -161,6 +161,9 @@ func MaskQuery(path string) string {
 	return m.paths(m.query(path))
 }
 
+// MaskURLs masks the passwords, parameters and random path segments of the URLs in a text.
+func MaskURLs(text string) string { return new(Masker).urls(text, true) }
+
 // MaskExpression masks the random literals of a regular expression.
 func MaskExpression(expression string) string {
 	var m Masker

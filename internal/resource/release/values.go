@@ -3,6 +3,8 @@ package release
 import (
 	"slices"
 	"strings"
+
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 )
 
 // RouteHosts returns the hosts of the routes that the values attach to a gateway. A route without literal hosts contributes "*".
@@ -17,9 +19,19 @@ func (r *Release) RouteHosts() (hosts []string) {
 		if len(own) == 0 || strings.Contains(strings.Join(own, ""), "{{") {
 			own = []string{"*"}
 		}
-		hosts = append(hosts, own...)
+		for _, host := range own {
+			hosts = append(hosts, MaskHost(host))
+		}
 	})
 	return hosts
+}
+
+// MaskHost masks the credentials in the value of a host, which can be a URL with or without its scheme.
+func MaskHost(host string) string {
+	if strings.Contains(host, "://") {
+		return credential.MaskURLs(host)
+	}
+	return strings.TrimPrefix(credential.MaskURLs("://"+host), "://")
 }
 
 // IngressValues returns the values named "ingress", at any depth.

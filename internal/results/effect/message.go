@@ -84,3 +84,9 @@ func MessageOf(gap result.Gap) Message {
 	}
 	return Message{GapMessage: gap.Message}
 }
+
+// EditGap applies a function to the text of a gap, and to each of its parts.
+func EditGap(gap *result.Gap, edit func(string) string) {
+	gap.Text = edit(gap.Text)
+	gap.Message = Message{GapMessage: gap.Message}.Edit(edit).GapMessage
+}
