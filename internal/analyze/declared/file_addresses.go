@@ -1,7 +1,6 @@
 package declared
 
 import (
-	"cmp"
 	"context"
 	"strings"
 
@@ -26,7 +25,6 @@ func BlockedFileAddresses(ctx context.Context, head *dataplane.Network, before, 
 		if isOwnAddress(head, r) {
 			continue
 		}
-		r.Port = cmp.Or(r.Port, r.NamedAddress().DefaultPort())
 		f := c.checkDependency(r, after, target{})
 		if f == nil || len(f.Paths) == 0 || dataplane.Worst(f.Paths).Outcome.Reason != dataplane.RegistryOnly {
 			continue

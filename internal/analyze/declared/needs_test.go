@@ -95,8 +95,6 @@ func TestMonitoringPaths(t *testing.T) {
 	collector := edited(ordersWith("CART_URL", "http://cart.shop"), "namespace: shop", "namespace: ops")
 	forOperations := edited(health, "{to:", "{from: [{source: {namespaces: [ops]}}], to:")
 	earlierCollector := strings.ReplaceAll(collector, "orders", "status")
-	withOwnRule := edited(forOperations, "{from:", "{from: [{source: {principals: [cluster.local/ns/ops/sa/status]}}]}, {from:") +
-		operations + earlierCollector
 	edits := []edit{
 		{"public API", "", api + opens("/api/*"), ""},
 		{"named in the URL", health, health + ordersWith("CART_URL", "http://cart/healthz"), ""},
@@ -108,9 +106,8 @@ func TestMonitoringPaths(t *testing.T) {
 		{"opened, but the URL has another path", granted, granted + ordersWith("CART_URL", "http://cart/items"), dataplane.DeniedByPolicy},
 		{"named monitor becomes a client", granted + ordersWith("CART_URL", "http://cart/healthz"), granted + api, dataplane.DeniedByPolicy},
 		{"opened to a new namespace", health + operations, forOperations + operations + collector, ""},
-		{"was open to the namespace", forOperations + operations, forOperations + operations + collector, dataplane.DeniedByPolicy},
+		{"was open to the namespace", forOperations + operations, forOperations + operations + collector, ""},
 		{"second monitor", forOperations + operations + earlierCollector, forOperations + operations + earlierCollector + collector, ""},
-		{"earlier client has its own rule", withOwnRule, withOwnRule + collector, dataplane.DeniedByPolicy},
 		{"opened to its own namespace", health, edited(health, "{to:", "{from: [{source: {namespaces: [shop]}}], to:") + api,
 			dataplane.DeniedByPolicy},
 		{"monitor becomes a client", health + ordersWith("CART_URL", "http://cart/healthz"), health + api, dataplane.DeniedByPolicy},

@@ -21,9 +21,9 @@ import (
 func (o Options) addEarlyFailures(ctx context.Context, read *input.Pair, d *result.Diff) error {
 	o.skipsLint = true
 	o.hidesOrder = true
-	inherited := sync.OnceValue(func() []dependency.Record { return inheritedByJobs(read) })
+	addresses := sync.OnceValue(func() jobAddresses { return addressesOfJobs(read) })
 	for _, job := range read.EarlyJobs {
-		phase, err := read.InHookPhase(ctx, render.HookPhase{Running: job, Finished: read.HookJobs, IsEarly: true})
+		phase, err := read.InHookPhase(ctx, render.HookPhase{Running: job.Pattern, Finished: read.HookJobs, IsEarly: true})
 		if err != nil {
 			return err
 		}
@@ -33,12 +33,10 @@ func (o Options) addEarlyFailures(ctx context.Context, read *input.Pair, d *resu
 		} else if err != nil {
 			return err
 		}
-		for _, c := range early.report.Calls {
-			if !failsForJob(&c, job) || slices.ContainsFunc(d.Calls, func(known result.CallChange) bool { return isSameFailure(&known, &c) }) {
-				continue
-			}
-			isAddress := func(r dependency.Record) bool { return r.Host == c.Host && render.IsHookJob(job, r.Client.Name) }
-			if c.Fate == result.CallUnreachable && slices.ContainsFunc(inherited(), isAddress) {
+		failures := slices.DeleteFunc(slices.Clone(early.report.Calls), func(c result.CallChange) bool { return !failsForJob(&c, job.Pattern) })
+		for _, c := range failures {
+			isKnown := slices.ContainsFunc(d.Calls, func(known result.CallChange) bool { return isSameFailure(&known, &c) })
+			if isKnown || c.Fate == result.CallUnreachable && addresses().mayBeUnused(job, c.Host, failures) {
 				continue
 			}
 			adoptCall(d, early.report, c)
@@ -49,12 +47,30 @@ func (o Options) addEarlyFailures(ctx context.Context, read *input.Pair, d *resu
 	return nil
 }
 
-func inheritedByJobs(read *input.Pair) []dependency.Record {
+// jobAddresses are the addresses of the early Jobs. See dependency.Inherited.
+type jobAddresses struct{ all, inherited []dependency.Record }
+
+func addressesOfJobs(read *input.Pair) jobAddresses {
 	isJob := func(client dependency.Client) bool {
-		return slices.ContainsFunc(read.EarlyJobs, func(job string) bool { return render.IsHookJob(job, client.Name) })
+		return slices.ContainsFunc(read.EarlyJobs, func(job render.EarlyJob) bool { return render.IsHookJob(job.Pattern, client.Name) })
 	}
-	base, head := mesh.New(read.Base.Snapshot), mesh.New(read.Head.Snapshot)
-	return dependency.Inherited(dependency.New(base, nil), dependency.New(head, nil), isJob)
+	base, head := dependency.New(mesh.New(read.Base.Snapshot), nil), dependency.New(mesh.New(read.Head.Snapshot), nil)
+	all := slices.DeleteFunc(head.NamedOrShared(), func(r dependency.Record) bool { return !isJob(r.Client) })
+	return jobAddresses{all, dependency.Inherited(base, head, isJob)}
+}
+
+// mayBeUnused reports whether a Job might have a new host only because its chart gives every container the same variables.
+// A release's first Job needs at least one of its addresses.
+func (a jobAddresses) mayBeUnused(job render.EarlyJob, host string, failures []result.CallChange) bool {
+	works := func(r dependency.Record) bool {
+		fails := slices.ContainsFunc(failures, func(c result.CallChange) bool { return c.Host == r.Host })
+		return !fails && render.IsHookJob(job.Pattern, r.Client.Name)
+	}
+	if job.IsFirst && !slices.ContainsFunc(a.all, works) {
+		return false
+	}
+	isAddress := func(r dependency.Record) bool { return r.Host == host && render.IsHookJob(job.Pattern, r.Client.Name) }
+	return job.IsNewRelease || slices.ContainsFunc(a.inherited, isAddress)
 }
 
 // failsForJob reports a failing request that a hook's Job is known to send.

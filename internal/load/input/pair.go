@@ -19,7 +19,7 @@ type Pair struct {
 
 	Trials    []render.Trial
 	HookJobs  []string            // see render.Summary.HookJobs
-	EarlyJobs []string            // see render.Summary.EarlyJobs
+	EarlyJobs []render.EarlyJob   // see render.Summary.EarlyJobs
 	Unused    []render.UnusedFile // see render.Account
 	// GeneratorEdits lists the changed files of two Git revisions with --render.
 	GeneratorEdits []string

@@ -8,25 +8,40 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
-// Helm runs the pre-upgrade hooks, and waits for their Jobs, before it updates any ordinary resource (pkg/action/upgrade.go).
+// Helm runs the pre-install and pre-upgrade hooks, and waits for their Jobs, before it applies any ordinary resource (pkg/action).
 // Argo CD does the same for PreSync hooks. A Job that fails ends the deployment, so it cannot depend on a resource of the same change.
+
+// EarlyJob is a hook's Job or Pod that runs before some ordinary resources that a change edits.
+type EarlyJob struct {
+	Pattern      string // see IsHookJob
+	IsFirst      bool   // the release had no such Job
+	IsNewRelease bool
+}
 
 func (s *step) isEarlyHook(doc source.Document) bool {
 	h := s.hookOf(&doc)
+	if h != nil && h.events != nil && !s.hadOutput() {
+		return slices.Contains(h.events, "pre-install")
+	}
 	return h != nil && h.isEarly
 }
 
-// earlyJobs returns the patterns of the early Jobs, if the change edits both an early hook and an ordinary resource that routes requests.
-func (s *step) earlyJobs() (patterns []string) {
-	if s.hookOf == nil || !s.hadOutput() {
+func (s *step) isEarlyJob(doc source.Document) bool {
+	return (doc.Kind == "Job" || doc.Kind == "Pod") && s.isEarlyHook(doc)
+}
+
+// earlyJobs returns the early Jobs, if the change edits both an early hook and an ordinary resource that routes requests.
+func (s *step) earlyJobs() (jobs []EarlyJob) {
+	if s.hookOf == nil || s.Base == nil {
 		return nil
 	}
 	for _, doc := range s.docs {
-		if (doc.Kind == "Job" || doc.Kind == "Pod") && s.isEarlyHook(doc) {
-			patterns = append(patterns, jobPattern(&doc))
+		if s.isEarlyJob(doc) {
+			isFirst := !slices.ContainsFunc(s.Base.outputs[s.key()], s.isEarlyJob)
+			jobs = append(jobs, EarlyJob{Pattern: jobPattern(&doc), IsFirst: isFirst, IsNewRelease: !s.hadOutput()})
 		}
 	}
-	if len(patterns) == 0 {
+	if len(jobs) == 0 {
 		return nil
 	}
 	before := map[source.ID]source.Document{}
@@ -49,7 +64,7 @@ func (s *step) earlyJobs() (patterns []string) {
 	if !editsHook || !editsRouting {
 		return nil
 	}
-	return patterns
+	return jobs
 }
 
 // hasSameContent ignores the metadata, in which a chart's version changes with every release.
@@ -63,7 +78,10 @@ func hasSameContent(a, b source.Document) bool {
 
 // beforeApply returns the resources while an early Job of the release runs: its early hooks, and the base's other resources.
 func (s *step) beforeApply() []source.Document {
-	docs := slices.DeleteFunc(slices.Clone(s.docs), func(doc source.Document) bool { return !s.isEarlyHook(doc) })
+	docs := slices.DeleteFunc(slices.Clone(s.docs), func(doc source.Document) bool {
+		isMoved := !s.hadOutput() && s.Base.mayHave(doc.ID) // as with the renamed directory of a chart
+		return !s.isEarlyHook(doc) && !isMoved
+	})
 	for _, old := range s.Base.outputs[s.key()] {
 		isReplaced := slices.ContainsFunc(docs, func(doc source.Document) bool { return doc.ID == old.ID && s.isEarlyHook(doc) })
 		if !isReplaced {
@@ -73,11 +91,23 @@ func (s *step) beforeApply() []source.Document {
 	return docs
 }
 
+// mayHave reports whether the input defines a resource. It is true for a Namespace, which exists before any hook runs in it.
+func (s *Summary) mayHave(id source.ID) bool {
+	isSame := func(doc source.Document) bool { return doc.ID == id }
+	for _, docs := range s.outputs {
+		if slices.ContainsFunc(docs, isSame) {
+			return true
+		}
+	}
+	return s.Definitions[id] != nil || id.Kind == "Namespace"
+}
+
 // collectEarlyJobs records the early Jobs of a step, and selects the moment at which one of them runs.
 func (s *step) collectEarlyJobs(summary *Summary) {
 	jobs := s.earlyJobs()
 	summary.EarlyJobs = append(summary.EarlyJobs, jobs...)
-	if s.HookPhase.IsEarly && slices.Contains(jobs, s.HookPhase.Running) {
+	isRunning := func(job EarlyJob) bool { return job.Pattern == s.HookPhase.Running }
+	if s.HookPhase.IsEarly && slices.ContainsFunc(jobs, isRunning) {
 		s.docs = s.beforeApply()
 	}
 }

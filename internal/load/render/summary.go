@@ -40,7 +40,7 @@ type Summary struct {
 	// HookJobs are the hooks' Jobs and Pods whose requests can depend on a transient hook. A generated name ends with "*".
 	HookJobs []string
 	// EarlyJobs are the hooks' Jobs and Pods that run before some ordinary resources that the change edits. Only a head has them.
-	EarlyJobs []string
+	EarlyJobs []EarlyJob
 	// IgnoredFields are all unknown fields, including the misplaced ones.
 	IgnoredFields []IgnoredField
 	// UndeployedTemplates is true for each Diagnostic.Document that only undeployed templates contain.

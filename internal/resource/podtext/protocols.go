@@ -23,16 +23,22 @@ var opaquePorts = map[string]int{
 	"kafka": 9092, "plaintext": 9092, "sasl_plaintext": 9092, "sasl_ssl": 0, "zookeeper": 2181, "zk": 2181,
 	"redis": 6379, "rediss": 6379, "valkey": 6379, "sentinel": 26379, "memcache": 11211, "memcached": 11211,
 	"postgres": 5432, "postgresql": 5432, "mysql": 3306, "mysql2": 3306, "mariadb": 3306, "sqlserver": 1433, "mssql": 1433, "oracle": 1521,
-	"mongodb": 27017, "cassandra": 9042, "bolt": 7687, "neo4j": 7687, "thrift": 0, "dubbo": 20880,
+	"mongodb": 27017, seedListScheme: 27017, "cassandra": 9042, "bolt": 7687, "neo4j": 7687, "thrift": 0, "dubbo": 20880,
 	"ldap": 389, "ldaps": 636, "smtp": 25, "smtps": 465, "imap": 143, "imaps": 993, "ftp": 21, "sftp": 22, "ssh": 22,
 	"tcp": 0, "tls": 0, "ssl": 0, "grpcs": 0,
 }
+
+// seedListScheme names a DNS record that lists the servers, so the client does not connect to the URL's host.
+const seedListScheme = "mongodb+srv"
 
 // dockerPort serves HTTP, although DOCKER_HOST names it with tcp://.
 const dockerPort = 2375
 
 // knownScheme returns the value for Address.URLScheme. Any other word before "://" could be part of a credential.
 func knownScheme(scheme string) string {
+	if scheme == seedListScheme {
+		return seedListScheme
+	}
 	scheme, driver, _ := strings.Cut(scheme, "+") // as in postgresql+asyncpg
 	_, isOpaque := opaquePorts[scheme]
 	if scheme == "ws" || isOpaque && schemes[driver] != "http" {
@@ -42,7 +48,12 @@ func knownScheme(scheme string) string {
 }
 
 // DefaultPort returns the port that a URL implies for a scheme other than plaintext HTTP, or 0.
-func (a Address) DefaultPort() int { return opaquePorts[a.URLScheme] }
+func (a Address) DefaultPort() int {
+	if a.URLScheme == seedListScheme {
+		return 0
+	}
+	return opaquePorts[a.URLScheme]
+}
 
 // ProtocolOn returns the protocol that the client of an address uses on one port of its host.
 func (a Address) ProtocolOn(port int) Protocol {
