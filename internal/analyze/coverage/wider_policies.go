@@ -30,18 +30,27 @@ var unknownPodCodes = []result.GapCode{
 // The gap keeps its code and facts, on which acceptance files depend.
 func (c *Comparison) relaxWiderPolicies() {
 	settingsAlter := placeholder.SettingsAlter(c.Base.Mesh, c.Head.Mesh)
-	for i := range c.Diff.Gaps {
-		gap := &c.Diff.Gaps[i]
+	var gaps []result.Gap
+	isReported := map[result.Ref]bool{}
+	for _, gap := range c.Diff.Gaps {
 		isCandidate := slices.Contains(unknownPodCodes, gap.Code)
 		isEdited := slices.ContainsFunc(c.edits, func(edit result.Input) bool { return keyOf(edit.Ref()) == keyOf(gap.Object) })
 		if isCandidate && isEdited && c.onlyAllowsMore(keyOf(gap.Object), settingsAlter) {
 			gap.Blocks = result.BlocksAccess
 			if gap.Code != machinePolicyCode && gap.Code != poolPolicyCode { // no input shows those requests
-				*gap = effect.Problem("the edit can only allow more requests, but the input does not show which.").
-					Next(unseen.SupplyWorkloads).Describe(*gap)
+				policy := gap.Object
+				policy.Source = result.Source{}
+				if isReported[policy] { // in ambient mode, it has two of these gaps
+					continue
+				}
+				isReported[policy] = true
+				gap = effect.Problem("the edit can only allow more requests, but the input does not show which.").
+					Next(unseen.SupplyWorkloads).Describe(gap)
 			}
 		}
+		gaps = append(gaps, gap)
 	}
+	c.Diff.Gaps = gaps
 }
 
 // onlyAllowsMore reports whether the edit of a policy denies no new request under any control plane, whatever its pods are.
