@@ -39,6 +39,7 @@ const (
 	servicePort                // matters if an environment uses the Service
 	namespaceLabel             // matters if an environment uses the namespace
 	workload                   // also a Flux or Argo CD resource; matters below the paths of the input, or if the input needs it
+	dependency                 // an address; matters if it is new, and names an environment's Service
 )
 
 // form is the way in which a file defines a document.
@@ -61,7 +62,7 @@ var (
 // documentsOf returns the documents of one version of a file, which can be missing.
 func (c *Change) documentsOf(file source.Path) []document {
 	name := file.Base()
-	isManifest := IsManifestName(name) && name[0] != '.' && !isWorkflow(file)
+	isManifest := IsManifestName(name) && name[0] != '.' && name != helm.SchemaFile && !isWorkflow(file)
 	if !isManifest && !isGeneratorName(name) && !isScript(file) && !kustomize.IsFileName(name) {
 		return nil
 	}

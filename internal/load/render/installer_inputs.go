@@ -72,6 +72,35 @@ func (r *run) recordValues(c consumer, values []value) {
 	}
 }
 
+// recordAddresses records the addresses in an installer's inline values and in some unused values, unless the settings repeat them.
+func (r *run) recordAddresses(c consumer, i *Installer, unused []value) {
+	var declared []address
+	for _, e := range r.entries {
+		if e.declares(i) {
+			declared = append(declared, e.release.addresses()...)
+		}
+	}
+	record := func(at result.Source, addresses []address) {
+		part := Unanalyzed{
+			Object: fileRef(at.File), Owner: c.owner, code: unevaluatedCode,
+			Reason: effect.Problem("the change gives %s a new address, but the analysis does not read it from this file.", c.name).
+				Next(`Set the new value under "releases" in .mesh-audit.yaml, or use --render COMMAND.`),
+		}
+		if c.variant != "" {
+			part.Scope, part.Subject = affectsOtherEnvironment, c.variant
+		}
+		part.Object.Source = at
+		summary := &r.out.Summary
+		summary.Unanalyzed = append(summary.Unanalyzed, addressParts(part, effect.Unmatched(addresses, declared, address.digest))...)
+	}
+	record(i.Source, i.known.addresses())
+	for _, v := range unused {
+		if len(v.Path) > 0 {
+			record(v.at, addressesIn("", nestedIn(v.Path, v.Content)))
+		}
+	}
+}
+
 // valuesInMentionedFiles returns the content of the files that a value names, except those that a release or a trial applies.
 func (r *run) valuesInMentionedFiles(v value, dirs ...source.Path) (values []value) {
 	summary := &r.out.Summary
@@ -115,7 +144,9 @@ func (r *run) collectInstallers() (covered []Installer) {
 					c.variant = name
 				}
 			}
-			r.recordValues(c, r.valuesOf(&command, isCopied))
+			values := r.valuesOf(&command, isCopied)
+			r.recordValues(c, values)
+			r.recordAddresses(c, &command, values)
 			covered = append(covered, command)
 		}
 	}

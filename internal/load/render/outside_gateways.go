@@ -5,12 +5,14 @@ import (
 	"cmp"
 	"regexp"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/terraform"
+	"github.com/mesh-audit/mesh-audit/internal/resource/edge"
 )
 
 var (
@@ -18,21 +20,37 @@ var (
 	gatewayChart = regexp.MustCompile(`(?m)istio[\w./-]*/gateway\b["']?(\s|$|[,}])|` +
 		`\b(chart|name)\W+(gateway|istio-(in|e)gress)["']?\s*($|[,}])|` +
 		`\b(in|e)gressGateways\b|inject\.istio\.io/templates\W+gateway`)
+	// chartName captures the words that might name a chart.
+	chartName = regexp.MustCompile(`(?m)(?:\b(?:chart|name)\W+|/)([a-z-]+)["']?(?:\s|$|[,}])`)
 	// releaseStart matches the start of a release in a helmfile, a kustomization, a script or Terraform's files.
 	releaseStart    = regexp.MustCompile(`(?m)^(---|resource\s| {0,2}-\s)|\bhelm\s+(install|upgrade|template)\b`)
 	namespaceOption = regexp.MustCompile(`(?:\bnamespace["']?\s*[:= ]|\s-n)\s*["']?([a-z0-9-]+)`)
 )
 
-// maySelectGateway reports whether a NetworkPolicy can apply to gateway pods that the environment needs, but that its input lacks.
+// maySelectGateway reports whether a NetworkPolicy can apply to the pods of a gateway or ingress controller that the environment needs,
+// but that its input lacks.
 func (c *Change) maySelectGateway(policy document) bool {
-	if c.LacksGateway == nil || !c.LacksGateway(nil) {
+	if c.LacksGateway == nil || !c.LacksGateway(nil) && len(c.MissingControllers) == 0 {
 		return false
 	}
 	spec, _ := decodeSpec[struct { // an invalid policy selects nothing
 		PodSelector struct{ MatchLabels map[string]string }
 	}](policy.manifest)
 	labels := spec.PodSelector.MatchLabels
-	return len(labels) > 0 && c.LacksGateway(labels) || c.gatewayNamespaces().Has(policy.id.Namespace)
+	isNamedAfter := func(controller string) bool { return strings.Contains(policy.id.Namespace, controller) }
+	return len(labels) > 0 && c.LacksGateway(labels) || c.isMissingController(labels) ||
+		slices.ContainsFunc(c.MissingControllers, isNamedAfter) || c.gatewayNamespaces().Has(policy.id.Namespace)
+}
+
+func (c *Change) isMissingController(labels map[string]string) bool {
+	return slices.Contains(c.MissingControllers, edge.ProductOf(labels))
+}
+
+// namesGatewayChart reports whether a text refers to a chart of the pods that the environment lacks.
+func (c *Change) namesGatewayChart(text []byte) bool {
+	isController := func(match [][]byte) bool { return slices.Contains(c.MissingControllers, string(match[1])) }
+	return gatewayChart.Match(text) && c.LacksGateway(nil) ||
+		len(c.MissingControllers) > 0 && slices.ContainsFunc(chartName.FindAllSubmatch(text, -1), isController)
 }
 
 // gatewayNamespaces returns those to which the repository deploys such pods. A chart is not rendered, so its labels are unknown.
@@ -74,12 +92,13 @@ func (c *Change) gatewayNamespacesIn(doc *source.Document, root source.Path) (na
 		if doc.Kind == "HelmRelease" {
 			target = cmp.Or(target, doc.Namespace)
 		}
-		if target != "" && (gatewayChart.Match(doc.Text) || slices.ContainsFunc(deployedPaths(*doc), hasGateway)) {
+		if target != "" && (c.namesGatewayChart(doc.Text) || slices.ContainsFunc(deployedPaths(*doc), hasGateway)) {
 			names = append(names, target)
 		}
 	case doc.Kind == "", doc.Kind == "IstioOperator", doc.Kind == "Kustomization":
 		for _, release := range releaseStart.Split(string(doc.Text), -1) {
-			if !gatewayChart.MatchString(release) && doc.Kind != "IstioOperator" {
+			installsIstio := doc.Kind == "IstioOperator" && c.LacksGateway(nil)
+			if !installsIstio && !c.namesGatewayChart([]byte(release)) {
 				continue
 			}
 			for _, option := range namespaceOption.FindAllStringSubmatch(release, -1) {
@@ -93,11 +112,12 @@ func (c *Change) gatewayNamespacesIn(doc *source.Document, root source.Path) (na
 }
 
 func (c *Change) isMissingGateway(doc source.Document) bool {
-	if !bytes.Contains(doc.Text, []byte("istio-proxy")) {
+	mentions := func(word string) bool { return bytes.Contains(doc.Text, []byte(word)) }
+	if !mentions("istio-proxy") && !slices.ContainsFunc(c.MissingControllers, mentions) {
 		return false
 	}
 	labels := podLabelsOf(&doc)
-	return len(labels) > 0 && c.LacksGateway(labels)
+	return c.isMissingController(labels) || mentions("istio-proxy") && len(labels) > 0 && c.LacksGateway(labels)
 }
 
 // hasGateway reports whether a file, directory, chart or kustomization can deploy the gateway pods that the environment lacks.
@@ -112,7 +132,7 @@ func (c *Change) hasGateway(at source.Path, visited sets.Set[string]) bool {
 	}
 	isGateway := func(doc source.Document) bool {
 		isChart := doc.Kind == "" || doc.Invalid || doc.Kind == "Kustomization" || isController(doc)
-		return isChart && gatewayChart.Match(doc.Text) || c.isMissingGateway(doc)
+		return isChart && c.namesGatewayChart(doc.Text) || c.isMissingGateway(doc)
 	}
 	return slices.ContainsFunc(filesBelow(at), func(file source.Path) bool {
 		if !IsManifestName(file.Base()) {

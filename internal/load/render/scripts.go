@@ -28,6 +28,8 @@ var (
 	endsSequence    = regexp.MustCompile(`(?im)use-context|kubectx|kube_?con|get-credentials|^exit\b`)
 	shellAssignment = textscan.MustCompile(`(?m)^[ \t]*(?:export +)?(\w+) *[?:]?= *["']?(?:\$\{\w+:?-)?` +
 		`((?:\$[{(]?\w+[})]?/)?[\w./:-]+)\}?["']?[ \t]*$`)
+	// overridable matches an assignment of a default value.
+	overridable     = regexp.MustCompile(`\?=|\$\{\w+:?-`)
 	shellVariable   = regexp.MustCompile(`\$\{(\w+):?[-=]([^${}]+)\}|\$[{(]?(\w+)[})]?`)
 	arrayAssignment = textscan.MustCompile(`(?ms)^[ \t]*(?:local +)?(\w+)=\((.*?)\)[ \t]*$`)
 	arrayReference  = regexp.MustCompile(`"?\$\{(\w+)\[@\]\}"?`)
@@ -49,6 +51,7 @@ var (
 type helmCommand struct {
 	literalRelease
 	verb, cluster string
+	variant       string // see commandVariant
 	operands      []string
 	reusesValues  bool
 	start, end    int // offsets in the script
@@ -86,7 +89,8 @@ func scriptInstallers(file source.Path, text string, charts []source.Path) (out 
 // follows reports whether a command modifies the release of an earlier command in the same block.
 // A line with less indentation ends a function, branch, Makefile target or CI step.
 func (c *helmCommand) follows(earlier *helmCommand, script string) bool {
-	if !slices.Contains(c.operands, earlier.Name) || c.Namespace != earlier.Namespace || c.cluster != earlier.cluster ||
+	isOtherVariant := c.variant != "" && earlier.variant != "" && c.variant != earlier.variant
+	if isOtherVariant || !slices.Contains(c.operands, earlier.Name) || c.Namespace != earlier.Namespace || c.cluster != earlier.cluster ||
 		c.verb == "upgrade" && (c.Name != earlier.Name || path.Base(c.Chart) != path.Base(earlier.Chart)) {
 		return false
 	}
@@ -109,13 +113,15 @@ func (c *helmCommand) upgrade(later *helmCommand) {
 	*c = *later
 }
 
-// helmCommands gives each variable the first value that the script assigns, or else its default.
+// helmCommands gives each variable the first value that the script assigns, or else its default. See also commandVariants.
 func helmCommands(file source.Path, text string) (out []*helmCommand) {
 	if !strings.Contains(strings.ToLower(text), "helm") {
 		return nil
 	}
 	variables, arrays := map[string]string{}, map[string]string{}
+	isConstant := map[string]bool{}
 	for _, match := range shellAssignment.FindAllStringSubmatch(text, -1) {
+		isConstant[match[1]] = variables[match[1]] == "" && !overridable.MatchString(match[0])
 		variables[match[1]] = cmp.Or(variables[match[1]], match[2])
 	}
 	for _, match := range arrayAssignment.FindAllStringSubmatch(text, -1) {
@@ -129,20 +135,25 @@ func helmCommands(file source.Path, text string) (out []*helmCommand) {
 		line := arrayReference.ReplaceAllStringFunc(group(3)+group(5), func(reference string) string {
 			return " " + arrays[arrayReference.FindStringSubmatch(reference)[1]] + " "
 		})
-		line = shellVariable.ReplaceAllStringFunc(line, func(reference string) string {
-			m := shellVariable.FindStringSubmatch(reference)
-			value := variables[m[1]+m[3]]
-			if value == "true" || value == "false" { // usually the default of one of the script's options, so it stays unknown
-				return reference + value
-			}
-			return cmp.Or(value, m[2], reference)
-		})
-		c := parseHelmCommand(file, line)
-		c.start, c.end, c.indent, c.verb = match[0], match[1], group(1), group(4)
-		c.isGuarded = !plainPrefix.MatchString(group(2)) || strings.HasSuffix(strings.TrimRight(text[:c.start], " \\\r\n"), "||")
-		out = append(out, c)
+		for _, variant := range commandVariants(file, line, isConstant) {
+			c := parseHelmCommand(file, expandVariables(variant.line, variables))
+			c.start, c.end, c.indent, c.verb, c.variant = match[0], match[1], group(1), group(4), variant.value
+			c.isGuarded = !plainPrefix.MatchString(group(2)) || strings.HasSuffix(strings.TrimRight(text[:c.start], " \\\r\n"), "||")
+			out = append(out, c)
+		}
 	}
 	return out
+}
+
+func expandVariables(line string, variables map[string]string) string {
+	return shellVariable.ReplaceAllStringFunc(line, func(reference string) string {
+		m := shellVariable.FindStringSubmatch(reference)
+		value := variables[m[1]+m[3]]
+		if value == "true" || value == "false" { // usually the default of one of the script's options, so it stays unknown
+			return reference + value
+		}
+		return cmp.Or(value, m[2], reference)
+	})
 }
 
 func unquote(word string) string {

@@ -115,10 +115,20 @@ func (s *selection) list() (out Choice) {
 			out.Filenames, out.Recursive = append(out.Filenames, at.String()), out.Recursive || at != p.path
 		}
 	}
+	var names []string
+	for _, p := range builds {
+		names = append(names, p.name)
+	}
+	outsidePatterns := slices.Clone(names)
+	if s.survey != nil { // the settings should also cover the applications that are added later
+		outsidePatterns = s.withPatterns(outsidePatterns)
+	}
+	hasPattern := len(outsidePatterns) < len(names)
 	for _, p := range builds {
 		hasRemotes := slices.ContainsFunc(p.own.releases, func(r release.Release) bool { return r.Chart == "" })
 		// Unlike -k, -f accepts patterns and downloads nothing by default.
-		if (hasRemotes || len(builds) > maxListedPaths) && !p.named && (!out.Recursive || !s.mixed[p.path.Key()]) {
+		mayBeFilename := !p.named && (!out.Recursive || !s.mixed[p.path.Key()])
+		if mayBeFilename && (hasRemotes || len(builds) > maxListedPaths || !slices.Contains(outsidePatterns, p.name)) {
 			out.Filenames = append(out.Filenames, p.name)
 		} else {
 			out.Kustomizations = append(out.Kustomizations, p.name)
@@ -127,7 +137,8 @@ func (s *selection) list() (out Choice) {
 	}
 	slices.Sort(out.Filenames)
 	slices.Sort(out.Kustomizations)
-	if out.Filenames = slices.Compact(out.Filenames); len(out.Filenames) > maxListedPaths {
+	out.Filenames = slices.Compact(out.Filenames)
+	if hasPattern || len(out.Filenames) > maxListedPaths {
 		out.Filenames = s.withPatterns(out.Filenames)
 	}
 	return out

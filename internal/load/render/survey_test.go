@@ -126,6 +126,7 @@ func TestVariantsOfACatalogAreNotBuilt(t *testing.T) {
 func FuzzInstallers(f *testing.F) {
 	f.Add("ISTIO_VERSION=1.29.2\nhelm install web ./chart -n $NS --set password=hunter2")
 	f.Add("$(HELM) install a chart --set-json 'a={\"b\":1}'\nhelm upgrade a chart --reuse-values --set a=${A:-b}\nhelm del a")
+	f.Add("E=${1:-a}\nhelm upgrade a chart -f $DIR/$E.yaml --set env.URL=http://a:1\nhelm upgrade a chart -f {{ .E }}.yaml")
 	f.Add("profiles: [{deploy: {helm: {releases: [{name: web, chartPath: chart, setValues: {a: [1, {b: null}]}}]}}}]")
 	f.Fuzz(func(t *testing.T, text string) {
 		repository := files{"chart/Chart.yaml": "{name: web, version: 1.0.0, type: library}", "deploy.sh": text, "skaffold.yaml": text}

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -71,13 +72,14 @@ func (r *Result) isSameIn(paired *source.PairedTree) bool {
 var controllerGroup = regexp.MustCompile(`fluxcd\.|argoproj\.io`)
 
 // skipsBuild reports whether a probe can omit a named kustomization: its files are unchanged, and its output refers to no others.
+// A placeholder does, because any file can have its value.
 func (s *step) skipsBuild(files map[string][]byte, err error) bool {
 	p, ok := s.Tree.(*probe)
 	if !ok || !p.Same() || s.parent != nil || s.entry.own != nil || s.entry.kind != kustomizationEntry || !s.entry.named {
 		return false
 	}
 	for _, text := range files {
-		if controllerGroup.Match(text) {
+		if controllerGroup.Match(text) || bytes.Contains(text, []byte("${")) {
 			return false
 		}
 	}

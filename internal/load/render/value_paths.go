@@ -65,12 +65,17 @@ func (v value) isInert(isIstio bool) bool {
 	if number, err := strconv.ParseFloat(fmt.Sprint(v.Content), 64); err == nil {
 		nested = number
 	}
-	for _, key := range slices.Backward(keys) {
-		nested = map[string]any{key: nested}
-	}
-	fields, _ := nested.(map[string]any)
+	fields, _ := nestedIn(keys, nested).(map[string]any)
 	return len(keys) > 0 && (len(effect.SignificantValues(fields, isIstio)) == 0 || secretName.MatchString(keys[len(keys)-1]) ||
 		!isIstio && slices.ContainsFunc(v.Names, imageVariable.MatchString))
+}
+
+// nestedIn returns the values that have some content at a path.
+func nestedIn(keys []string, content any) any {
+	for _, key := range slices.Backward(keys) {
+		content = map[string]any{key: content}
+	}
+	return content
 }
 
 var secretName = regexp.MustCompile(`(?i)(password|secret|token|[a-z_]key)$`)

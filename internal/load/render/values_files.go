@@ -37,6 +37,7 @@ func (s *step) findValuesFiles() {
 			return
 		}
 		s.valuesTexts[file.String()] = values.Files[0].Text
+		addresses := addressesIn("", values.Merged)
 		delete(values.Merged, "image")
 		if !strings.Contains(chart.String(), "istio") { // in Istio's charts, "tag" selects the Istio version
 			values.Merged = effect.SignificantValues(values.Merged, false)
@@ -45,12 +46,13 @@ func (s *step) findValuesFiles() {
 			text := effect.Problem("this Helm values file changed, but it was not used: chart %s was rendered with its default values.",
 				s.entry.name).
 				Next(declareRelease + " If the file does not contain Helm values, skip it with --exclude.")
-			s.valuesFiles[file.String()] = digest
-			s.unevaluated = append(s.unevaluated, Unanalyzed{Object: fileRef(file.String()), Digest: digest, Reason: text, awaitsTrials: true})
+			s.valuesFiles[file.String()] = source.Digest(digest, addresses)
+			part := Unanalyzed{Object: fileRef(file.String()), Digest: digest, Reason: text, awaitsTrials: true}
+			s.unevaluated = slices.Concat(s.unevaluated, []Unanalyzed{part}, addressParts(part, addresses))
 		}
 	}
 	_ = chart.Walk(func(file source.Path, _ bool) bool { // loading the chart reports errors
-		skip := slices.Contains([]string{"templates", "charts", "crds", "ci", "tests", "values.yaml", "values.schema.json"}, file.From(chart))
+		skip := slices.Contains([]string{"templates", "charts", "crds", "ci", "tests", "values.yaml", helm.SchemaFile}, file.From(chart))
 		if !skip {
 			consider(file)
 		}

@@ -142,14 +142,15 @@ func (s *step) previewValues(ctx context.Context, files []string, known map[stri
 	return source.Digest(parts...)
 }
 
-// significantDigest adds to source.Significant a workload's probes and commands, and the environment of its init containers.
+// significantDigest adds to source.Significant the addresses, a workload's probes and commands,
+// and the environment of its init containers.
 func significantDigest(doc *source.Document) string {
 	var workload struct{ Spec map[string]any }
 	if slices.Contains(workloadKinds, doc.Kind) && doc.Decode(&workload) != nil {
 		return source.Digest(doc.Text)
 	}
 	keepsEnvironment := bytes.Contains(doc.Text, []byte("initContainers"))
-	return source.Digest(source.Significant(string(doc.Text)), effect.SignificantValues(workload.Spec, keepsEnvironment))
+	return source.Digest(source.Significant(string(doc.Text)), effect.SignificantValues(workload.Spec, keepsEnvironment), addressesOf(doc))
 }
 
 // withDefaults returns what was read of the run's revision before a trial WithValues. Otherwise, it returns nil.

@@ -150,6 +150,11 @@ func named(product string, l Listener) Listener {
 // Controller returns the app.kubernetes.io/name label of the pods that serve an Ingress, or "" if the controller is unknown.
 func Controller(p Port) (string, Upstream) { return lookUp(controllers, p, false) }
 
+// ProductOf returns the name by which a pod's labels identify it as a Controller.
+func ProductOf(labels map[string]string) string {
+	return cmp.Or(labels["app.kubernetes.io/name"], labels["app"])
+}
+
 var listenerSetting = regexp.MustCompile(`proxy-?protocol|(load-?balancer|/\w?lb\.).*` +
 	`(send-proxy|ppv2|enable-features|(protocol(-port)?|(ssl|tls|https)(-ports)?|cert(ificate)?(-id)?s?|internal|(address|ip)-type)$)`)
 

@@ -194,7 +194,7 @@ func (rule *IngressRule) ClientPath(path string) string {
 // findController returns a pod of an ingress controller, or nil unless exactly one workload matches.
 func (n *Network) findController(name, release string) (found *Pod) {
 	for _, pod := range n.firstReplicas() {
-		if cmp.Or(pod.Labels["app.kubernetes.io/name"], pod.Labels["app"]) != name || release != "" && pod.Labels[releaseLabel] != release ||
+		if edge.ProductOf(pod.Labels) != name || release != "" && pod.Labels[releaseLabel] != release ||
 			!slices.Contains([]string{"", "controller", "app"}, pod.Labels["app.kubernetes.io/component"]) {
 			continue
 		}

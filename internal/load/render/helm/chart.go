@@ -58,6 +58,9 @@ type Chart struct {
 	lockWins       bool
 }
 
+// SchemaFile is the file with which a chart validates its values. It deploys nothing.
+const SchemaFile = "values.schema.json"
+
 // IsChart reports whether a directory contains a chart.
 func IsChart(dir source.Path) bool { return dir.Join("Chart.yaml").IsFile() }
 

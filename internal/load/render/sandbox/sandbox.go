@@ -56,6 +56,7 @@ type Pool struct {
 	responses map[[sha256.Size]byte]func() (json.RawMessage, error)
 	runs      map[string]int
 	portable  map[string]bool // the tasks whose processes another pool can use
+	fault     error
 }
 
 // Run returns the task's result. A pool runs identical requests only once.
@@ -109,6 +110,21 @@ func (p *Pool) Runs(task string) int {
 	return p.runs[task]
 }
 
+// Fail records and returns a fault of the machine, such as a read-only temporary directory.
+func (p *Pool) Fail(err error) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.fault = err
+	return err
+}
+
+// Fault returns the last error of Fail. The failures of requests then show nothing about their input.
+func (p *Pool) Fault() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.fault
+}
+
 // Close stops the child processes. No request may be in progress.
 func (p *Pool) Close() {
 	for task, children := range p.idle {
@@ -129,7 +145,7 @@ func (p *Pool) run(ctx context.Context, task string, request []byte) (json.RawMe
 	}
 	c, err := p.acquire(task)
 	if err != nil {
-		return nil, fmt.Errorf("cannot start the rendering process: %w", err)
+		return nil, p.Fail(fmt.Errorf("cannot start the rendering process: %w", err))
 	}
 	timeout := p.timeout
 	if timeout == 0 {
