@@ -16,7 +16,8 @@ func runRiskCases(t *testing.T, mesh string, cases map[string]riskCase) {
 	t.Helper()
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			status, stdout, stderr := run(t, "diff", manifestFile(t, mesh+c.before), manifestFile(t, mesh+c.after), "--fail-on", "never", "-o", "json")
+			status, stdout, stderr := run(t, "diff", manifestFile(t, mesh+c.before), manifestFile(t, mesh+c.after), "--fail-on", "never", "-o",
+				"json")
 			var d result.Diff
 			if err := json.Unmarshal([]byte(stdout), &d); err != nil || status != 0 {
 				t.Fatalf("exit status %d, %v\n%s", status, err, stderr)
@@ -35,19 +36,22 @@ var openMesh = meshtest.Namespaces("shop", "data", "ops") + httpApplication("sho
 
 func gatewayWithHosts(serviceType, hosts string) string {
 	return meshtest.GatewayWorkload("ops/ingress") +
-		meshtest.Object("Service", "ops/ingress", "type: "+serviceType, "selector: {app: ingress}, ports: [{name: http, port: 80, targetPort: 8080}]") +
+		meshtest.Object("Service", "ops/ingress", "type: "+serviceType,
+			"selector: {app: ingress}, ports: [{name: http, port: 80, targetPort: 8080}]") +
 		meshtest.Object("Gateway", "ops/public", "selector: {app: ingress}",
 			"servers: [{port: {number: 80, name: http, protocol: HTTP}, hosts: ["+hosts+"]}]")
 }
 
 func routeFromOutside(name, host, backend string) string {
-	return meshtest.Object("VirtualService", name, "hosts: ["+host+"], gateways: [ops/public], http: [{route: [{destination: {host: "+backend+"}}]}]")
+	return meshtest.Object("VirtualService", name,
+		"hosts: ["+host+"], gateways: [ops/public], http: [{route: [{destination: {host: "+backend+"}}]}]")
 }
 
 func TestFirstRouteFromOutside(t *testing.T) {
 	gateway, internal := gatewayWithHosts("LoadBalancer", "'*'"), gatewayWithHosts("ClusterIP", "'*'")
 	route, site := routeFromOutside("data/stock", "stock.example.com", "stock"), routeFromOutside("shop/site", "www.example.com", "web")
-	withPath := strings.Replace(site, "http: [", "http: [{match: [{uri: {prefix: /stock}}], route: [{destination: {host: stock.data.svc.cluster.local}}]}, ", 1)
+	withPath := strings.Replace(site, "http: [",
+		"http: [{match: [{uri: {prefix: /stock}}], route: [{destination: {host: stock.data.svc.cluster.local}}]}, ", 1)
 	alias := meshtest.Object("Service", "data/stock-v2", "selector: {app: stock}, ports: [{name: http, port: 80}]")
 	tokens := meshtest.Object("RequestAuthentication", "data/stock", "jwtRules: [{issuer: login, jwksUri: 'https://login.example.com/keys'}]")
 	const withToken = "{from: [{source: {requestPrincipals: ['*']}}]}"
@@ -125,7 +129,8 @@ func TestTargetPortMovesWithItsContainer(t *testing.T) {
 
 func TestEntryCapturesAPort(t *testing.T) {
 	entry := func(fields string) string {
-		return meshtest.Object("ServiceEntry", "shop/vendor", "hosts: [db.vendor.example], ports: [{number: 5432, name: tcp, protocol: TCP}]", fields)
+		return meshtest.Object("ServiceEntry", "shop/vendor", "hosts: [db.vendor.example], ports: [{number: 5432, name: tcp, protocol: TCP}]",
+			fields)
 	}
 	const want = `^ServiceEntry shop/vendor captures every connection to an undeclared host on port 5432, also in other namespaces\.`
 	runRiskCases(t, openMesh, map[string]riskCase{

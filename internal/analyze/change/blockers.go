@@ -9,6 +9,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/declared"
+	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/resource/hostname"
@@ -112,6 +113,24 @@ func (a *Analysis) markStaleRoute(d *result.Diff, c *result.CallChange) {
 	if removed := base.Service(d.Inputs[i].Base.Namespace, d.Inputs[i].Base.Name); removed != nil {
 		route.Missing = a.successorOf(removed)
 	}
+	if route.Missing != "" {
+		c.Why = append(c.Why, staleRules(a.networks[reach.Head].Mesh, host, route.Missing)...)
+	}
+}
+
+// staleRules returns the DestinationRules for the old name of a Service, without which its route lacks subsets or TLS settings.
+func staleRules(m *mesh.Mesh, host, successor string) (causes []result.Cause) {
+	for _, view := range m.Views {
+		for _, rule := range view.DestinationRules {
+			if rule.Spec.GetHost() == host {
+				causes = lists.AppendNew(causes, result.Cause{
+					Object: rule.Ref(), Field: "spec.host", Word: result.CauseStaleRoute, Text: "this rule is still for " + host,
+					MissingHost: host, Missing: successor,
+				})
+			}
+		}
+	}
+	return causes
 }
 
 // successorOf returns the name of the only new Service that has the ports and the pods of a removed one, or "".

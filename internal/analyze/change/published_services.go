@@ -45,6 +45,7 @@ var guardTexts = [...]string{
 // publication has the external requests that a change sends to one Service.
 type publication struct {
 	service *dataplane.Service
+	source  result.Source // of a route, or otherwise of the Service
 	hosts   sets.Set[string]
 	guards  map[string]guard // the weakest for each method and path
 	servers sets.Set[appPort]
@@ -82,6 +83,11 @@ func (r *risks) recordPublished(d *reach.Difference) {
 		found := r.published[head.Host(svc)]
 		if found == nil {
 			found = &publication{service: svc, hosts: sets.New[string](), guards: map[string]guard{}, servers: sets.New[appPort]()}
+			found.source = svc.Ref().Source
+			routes := head.GatewayRoutes(gateway)
+			if used := slices.IndexFunc(routes, p.UsesRouteOf); used >= 0 {
+				found.source = routes[used].Ref().Source
+			}
 			r.published[head.Host(svc)] = found
 		}
 		found.isDirect = found.isDirect || d.Client.Kind == reach.ExternalClient
@@ -105,7 +111,8 @@ func isOutsideEntry(n *dataplane.Network, gateway *dataplane.Pod, entry dataplan
 	isFront := func(rule *dataplane.IngressRule) bool {
 		return rule.Object.Namespace == entry.Namespace && rule.Backend == entry.Service
 	}
-	return entry.Exposure > dataplane.ClusterOnly || entry.PodAddress || gateway.Placeholder() || slices.ContainsFunc(n.IngressRules(), isFront)
+	return entry.Exposure > dataplane.ClusterOnly || entry.PodAddress || gateway.Placeholder() || slices.ContainsFunc(n.IngressRules(),
+		isFront)
 }
 
 // guardOf accepts a nil gateway.
@@ -214,7 +221,7 @@ func (p *publication) warning() result.Warning {
 	if slices.Min(guards) <= guardUnknown && slices.Max(guards) == guardToken {
 		condition = "and only some requests need a token"
 	}
-	w := result.Warning{Code: result.WarnFirstOutsideRoute, Source: p.service.Ref().Source}
+	w := result.Warning{Code: result.WarnFirstOutsideRoute, Source: p.source}
 	w.Message.Problem = p.service.Namespace + "/" + p.service.Name + " becomes reachable from outside the cluster, " + condition
 	switch {
 	case p.hosts.Len() > 0:
