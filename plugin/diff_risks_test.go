@@ -78,8 +78,10 @@ func TestFirstRouteFromOutside(t *testing.T) {
 		"some addresses":         {gateway + office, gateway + office + route, `only from certain addresses`},
 		"second host":            {gateway + route, gateway + route + routeFromOutside("data/more", "more.example.com", "stock"), ""},
 		"same pods":              {gateway + route, gateway + alias + routeFromOutside("data/stock", "stock.example.com", "stock-v2"), ""},
-		"internal gateway":       {internal, internal + route, ""},
-		"denied":                 {gateway + closed, gateway + closed + route, ""},
+		"moved application": {gateway + httpApplication("data/old") + routeFromOutside("data/stock", "stock.example.com", "old"),
+			gateway + route, ""},
+		"internal gateway": {internal, internal + route, ""},
+		"denied":           {gateway + closed, gateway + closed + route, ""},
 	})
 }
 

@@ -49,6 +49,8 @@ type publication struct {
 	hosts   sets.Set[string]
 	guards  map[string]guard // the weakest for each method and path
 	servers sets.Set[appPort]
+	// isSuccessor is true if the requests went to a Service that the change removes.
+	isSuccessor bool
 	// isDirect is true if clients use the Service's own LoadBalancer or NodePort.
 	isDirect bool
 }
@@ -89,6 +91,9 @@ func (r *risks) recordPublished(d *reach.Difference) {
 				found.source = routes[used].Ref().Source
 			}
 			r.published[head.Host(svc)] = found
+		}
+		if old := r.networks[reach.Base].Destination(d.Before.Worst); old != nil && !d.Before.AlwaysFails() {
+			found.isSuccessor = found.isSuccessor || head.Service(old.Namespace, old.Name) == nil
 		}
 		found.isDirect = found.isDirect || d.Client.Kind == reach.ExternalClient
 		if host := d.Destination.Name(); host != "*" && d.Client.Kind != reach.ExternalClient {
@@ -145,7 +150,7 @@ func (r *risks) firstOutsideRoutes() (warnings []result.Warning) {
 	}
 	hosts, servers := r.publishedInBase()
 	for _, host := range slices.Sorted(maps.Keys(r.published)) {
-		if p := r.published[host]; !hosts.Has(host) && !servers.HasAny(p.servers.UnsortedList()...) {
+		if p := r.published[host]; !p.isSuccessor && !hosts.Has(host) && !servers.HasAny(p.servers.UnsortedList()...) {
 			warnings = append(warnings, p.warning())
 		}
 	}

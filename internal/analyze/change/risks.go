@@ -50,8 +50,9 @@ func (r *risks) record(d *reach.Difference) {
 }
 
 // warnings needs the requests of the report, because it omits what they already state. The receiver can be nil.
+// It returns none if input is unread, because the base might then already have the route, the import or the entry.
 func (r *risks) warnings(ctx context.Context, d *result.Diff) []result.Warning {
-	if r == nil {
+	if r == nil || !r.canCheckDeclarations() {
 		return nil
 	}
 	return slices.Concat(r.firstOutsideRoutes(), r.deniedImports(ctx, d), r.movedTargetPorts(), r.capturedPorts(d))
