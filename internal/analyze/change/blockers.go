@@ -122,7 +122,7 @@ func (a *Analysis) markStaleRoute(d *result.Diff, c *result.CallChange) {
 func staleRules(m *mesh.Mesh, host, successor string) (causes []result.Cause) {
 	for _, view := range m.Views {
 		for _, rule := range view.DestinationRules {
-			if rule.Spec.GetHost() == host {
+			if view.ResolveHost(rule.Spec.GetHost(), rule.Namespace) == host {
 				causes = lists.AppendNew(causes, result.Cause{
 					Object: rule.Ref(), Field: "spec.host", Word: result.CauseStaleRoute, Text: "this rule is still for " + host,
 					MissingHost: host, Missing: successor,
