@@ -93,6 +93,8 @@ func ambientChanges() map[string]ambientChange {
 	forPods := unbound + meshtest.Waypoint("shop/waypoint", "istio.io/waypoint-for: workload")
 	database := others + allow("db", "selector: {matchLabels: {app: db}}", from("shop/sa/web"))
 	aliased := strings.Replace(web, "cluster.local", "old.example", 1) + meshtest.MeshConfig("trustDomainAliases: [old.example]")
+	otherDomain := web + meshtest.MeshConfig("trustDomain: example.com")
+	denyAdmin := deny("to: [{operation: {paths: [/admin]}}]")
 	bySource := strings.Replace(route("host: next"), "{route", "{match: [{sourceLabels: {app: web}}], route", 1)
 	forIngress := labeled(meshtest.UseWaypoint, "istio.io/ingress-use-waypoint: 'true'") + edge
 	hidden := meshtest.Annotated(gateway, "networking.istio.io/exportTo: .")
@@ -112,7 +114,7 @@ func ambientChanges() map[string]ambientChange {
 		"policy bypassed":     {nginx("false"), nginx("true"), ambient + allow("web", "", from("shop/sa/web")), "admitted", "", ""},
 		"canary waypoint":     {waypoint, canary + gateway + renamed, onlyWaypoint, "lost", "MA1051 only", "only"},
 		"workload waypoint":   {ambient, forPods, database, "lost", "MA1051 db", "db"},
-		"trust domain alias":  {sidecars, ambient, aliased, "lost", "MA1017 web", "web"},
+		"trust domain alias":  {base: sidecars, head: ambient, both: aliased},
 		"sourceLabels":        {sidecars, waypoint, bySource, "rerouted", "MA2030 cart", ""},
 		"waypoint not public": {gateway, hidden, forIngress, "lost", "MA1052 waypoint", "waypoint"},
 
@@ -129,15 +131,20 @@ func ambientChanges() map[string]ambientChange {
 		"port 15008 allowed":    {base: sidecars + ports("{port: 8080}"), head: ambient + ports("{port: 8080}, {port: 15008}")},
 
 		"HTTP ALLOW":        {sidecars, ambient, allow("get", pods, get), "lost", "MA1050 get", "get"},
-		"HTTP DENY":         {sidecars, ambient, deny("to: [{operation: {paths: [/admin]}}]"), "admitted", "MA1050 deny", ""},
+		"HTTP DENY":         {sidecars, ambient, denyAdmin, "lost", "MA1050 deny", "deny"},
 		"HTTP DENY on port": {sidecars, ambient, deny("to: [{operation: {methods: [PUT], ports: ['8080']}}]"), "lost", "MA1050 deny", "deny"},
 		"route":             {sidecars, ambient, route("host: next"), "rerouted", "MA2030 cart", ""},
-		"JWT":               {sidecars, ambient, jwt, "admitted", "MA1050 deny, MA2030 jwt", ""},
+		"JWT":               {sidecars, ambient, jwt, "lost", "MA1050 deny, MA2030 jwt", "deny"},
 		"port 15008":        {sidecars, ambient, ports("{port: 8080}"), "lost", "MA1053 ports", "ports"},
-		"trust domain":      {sidecars, ambient, web + meshtest.MeshConfig("trustDomain: example.com"), "lost", "MA1017 web", "web"},
+		"trust domain":      {base: sidecars, head: ambient, both: otherDomain},
 		"headless Service":  {sidecars, ambient, legacy + others + strict, "lost", "", "mtls"},
 		"TLS origination":   {sidecars, ambient, origination, "incomplete", "MA2030 api", ""},
 		"sidecar bypass":    {sidecars + allow("get", pods, get), waypoint + allow("get", service, get), legacy, "admitted", "", ""},
+
+		"alias, 1.32.0":        {sidecars, ambient, aliased + istiod("1.32.0"), "lost", "MA1017 web", "web"},
+		"trust domain, 1.32.0": {sidecars, ambient, otherDomain + istiod("1.32.0"), "lost", "MA1017 web", "web"},
+		"HTTP DENY, 1.32.1":    {sidecars, ambient, denyAdmin + istiod("1.32.1"), "admitted", "MA1050 deny", ""},
+		"JWT, 1.32.1":          {sidecars, ambient, jwt + istiod("1.32.1"), "admitted", "MA1050 deny, MA2030 jwt", ""},
 
 		"Cilium policy":  {sidecars, ambient, cilium, "incomplete", "", ""},
 		"CUSTOM policy":  {sidecars, ambient, custom, "admitted", "MA2030 sso", ""},

@@ -19,6 +19,7 @@ import (
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 
 	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 )
 
 const rootLong = `See which configuration each Istio proxy receives, what it costs, and how to reduce it safely.
@@ -182,10 +183,14 @@ func newOptionsCommand(g *global) *cobra.Command {
 func newVersionCommand(g *global) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "version",
-		Short: "Print the version of the plugin",
+		Short: "Print the version of the plugin and the newest Istio releases that it knows",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			_, err := fmt.Fprintln(g.streams.Out, "mesh-audit", version())
+			var releases []string
+			for _, release := range slices.Backward(mesh.NewestReleases) {
+				releases = append(releases, release.String())
+			}
+			_, err := fmt.Fprintf(g.streams.Out, "mesh-audit %s\nNewest known Istio releases: %s\n", version(), strings.Join(releases, " "))
 			return err
 		},
 	}

@@ -8,7 +8,6 @@ import (
 	security "istio.io/api/security/v1beta1"
 
 	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
-	"github.com/mesh-audit/mesh-audit/internal/predict/xds/wds"
 	"github.com/mesh-audit/mesh-audit/internal/resource/authz"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
@@ -100,7 +99,7 @@ func (d *draft) exemptWaypoint(p *policy, waypoint authz.Client) {
 	rules := slices.Clone(previous)
 	for i, rule := range rules {
 		testsClient := len(rule.From) > 0 || slices.ContainsFunc(rule.When, describesClient)
-		isWidened := reachesZtunnel && !wds.CanEnforce(rule)
+		isWidened := reachesZtunnel && !p.ztunnelEnforces(rule)
 		if (testsClient || isWidened) && waypoint.FitsRule(rule, p.Namespace) && !slices.ContainsFunc(rule.When, isExemption) {
 			rules[i] = proto.CloneOf(rule)
 			rules[i].When = append(rules[i].When, &security.Condition{Key: "source.principal", NotValues: []string{waypoint.Principal()}})

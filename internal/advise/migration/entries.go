@@ -57,7 +57,7 @@ func (w *workload) requiresMTLS(svc *service) bool {
 // allowsUnknownClient reports an HTTP rule for clients that are not in the input, such as an ingress controller with a sidecar.
 func (s *survey) allowsUnknownClient(server *workload) bool {
 	for _, p := range filter(server.policies, (*policy).allows) {
-		for _, rule := range httpRules(p.authorization) {
+		for _, rule := range p.httpRules() {
 			if !slices.ContainsFunc(s.workloads, func(w *workload) bool { return w.identity().FitsRule(rule, p.Namespace) }) {
 				return true
 			}

@@ -9,7 +9,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
@@ -39,7 +38,7 @@ func (s *survey) findFooting() {
 	for i := range s.snap.Pods {
 		pod := &s.snap.Pods[i]
 		isDeployed := !pod.Idle && (pod.Ready || pod.Assumed)
-		if isZtunnel(pod) && isDeployed && !inventory.IsAssumedZtunnel(pod) {
+		if isZtunnel(pod) && isDeployed && !pod.IsAssumedZtunnel() {
 			f.hasZtunnel = true
 			f.ztunnelNodes[pod.Node] = true
 		}

@@ -8,7 +8,6 @@ import (
 	"istio.io/api/type/v1beta1"
 
 	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
-	"github.com/mesh-audit/mesh-audit/internal/predict/xds/wds"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
@@ -35,7 +34,7 @@ func (g *guard) spec(exempt []string) *security.AuthorizationPolicy {
 // needsGuard is false if no ALLOW rule admits direct connections anyway.
 func (w *workload) needsGuard() bool {
 	allowing := filter(w.policies, (*policy).allows)
-	hasL4Rule := func(p *policy) bool { return slices.ContainsFunc(p.authorization.GetRules(), wds.CanEnforce) }
+	hasL4Rule := func(p *policy) bool { return slices.ContainsFunc(p.authorization.GetRules(), p.ztunnelEnforces) }
 	acceptsDirectClients := len(allowing) == 0 || slices.ContainsFunc(allowing, hasL4Rule)
 	return acceptsDirectClients && slices.ContainsFunc(w.policies, (*policy).failsOpen)
 }

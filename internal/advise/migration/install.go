@@ -8,7 +8,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/complete"
 	"github.com/mesh-audit/mesh-audit/internal/load/overlay"
-	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
@@ -161,7 +160,7 @@ func (s *survey) withZtunnels(state *snapshot.Snapshot) *snapshot.Snapshot {
 	complete.Apply(installation, complete.Options{Overrides: state.Overrides, Around: around})
 	completed := installation.Snapshot()
 	out := *state
-	out.Pods = slices.Concat(state.Pods, filter(completed.Pods, func(p snapshot.Pod) bool { return inventory.IsAssumedZtunnel(&p) }))
+	out.Pods = slices.Concat(state.Pods, filter(completed.Pods, func(p snapshot.Pod) bool { return p.IsAssumedZtunnel() }))
 	slices.SortFunc(out.Pods, func(a, b snapshot.Pod) int { return a.Key().Compare(b.Key()) })
 	out.Namespaces = slices.Clone(out.Namespaces)
 	out.ImplyNamespaces()

@@ -8,7 +8,6 @@ import (
 	security "istio.io/api/security/v1beta1"
 
 	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
-	"github.com/mesh-audit/mesh-audit/internal/predict/xds/wds"
 	"github.com/mesh-audit/mesh-audit/internal/resource/authz"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/trace/netpol"
@@ -122,7 +121,7 @@ func (w *workload) mayAuthorize(client authz.Client, port int) bool {
 	for _, p := range w.policies {
 		for _, rule := range p.authorization.GetRules() {
 			applies := client.FitsRule(rule, p.Namespace) && includesPort(rule, port)
-			alwaysDenies := p.denies() && wds.CanEnforce(rule) && !hasOtherConditions(rule)
+			alwaysDenies := p.denies() && p.ztunnelEnforces(rule) && !hasOtherConditions(rule)
 			if applies && alwaysDenies {
 				return false
 			}

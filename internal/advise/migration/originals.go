@@ -8,7 +8,6 @@ import (
 	security "istio.io/api/security/v1beta1"
 
 	"github.com/mesh-audit/mesh-audit/internal/analyze/policycopy"
-	"github.com/mesh-audit/mesh-audit/internal/predict/xds/wds"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
@@ -20,7 +19,7 @@ func (d *draft) retire(step *Step, p *policy) {
 	}
 	var remaining []*security.Rule
 	if p.allows() || p.denies() {
-		remaining = filter(d.rulesOf(p), wds.CanEnforce)
+		remaining = filter(d.rulesOf(p), p.ztunnelEnforces)
 	}
 	lacksWaypoint := func(w *workload) bool {
 		return !slices.ContainsFunc(w.services, func(svc *service) bool { return d.hasCopy(p, svc) })

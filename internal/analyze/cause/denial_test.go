@@ -57,7 +57,9 @@ func TestDeniedByZtunnel(t *testing.T) {
 		{"no rules", ambientShop + policy(), "AuthorizationPolicy a spec.rules: has no rules"},
 		{"port", ambientShop + policy("rules: [{to: [{operation: {ports: ['80']}}]}]"), firstRule + `"8080" (rule has ports: [80])`},
 		{"HTTP in ALLOW", ambientShop + policy(onlyPost), firstRule + "(methods), so this ALLOW rule allows no"},
-		{"only HTTP in DENY", ambientShop + policy(deny, onlyPost), firstRule + "denies no connections"},
+		{"only HTTP in DENY", ambientShop + policy(deny, onlyPost), firstRule + "(methods), so this DENY rule denies every connection"},
+		{"trust domain in ALLOW", ambientShop + policy("rules: [{from: [{source: {trustDomains: ['*.local']}}]}]"),
+			firstRule + "cannot enforce trustDomains as written, so this ALLOW rule allows no"},
 		{"HTTP and a port in DENY", ambientShop + policy(deny, "rules: [{to: [{operation: {methods: [POST], ports: ['8080']}}]}]"),
 			firstRule + "DENY rule matches; " + firstRule + "denies every connection"},
 	})

@@ -3,6 +3,7 @@ package cause
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,9 +21,11 @@ import (
 func (f *Finder) DeniedByZtunnel(a *dataplane.Authorization) (out []result.Cause) {
 	if a.Policy != nil {
 		c := f.ztunnelRule(a.Policy, a.Group, a.Connection, "this DENY rule matches")
-		return append([]result.Cause{c}, slices.DeleteFunc(UnenforceableRules(a.Policy), func(o result.Cause) bool {
-			return o.Field != c.Field
-		})...)
+		inexact := slices.DeleteFunc(inexactRules(a.Policy), func(o result.Cause) bool { return o.Field != c.Field })
+		if len(inexact) > 0 && a.Policy.MatchesAll(a.Policy.Groups[a.Group]) { // no condition remains to compare
+			return inexact
+		}
+		return append([]result.Cause{c}, inexact...)
 	}
 	var empty []result.Cause
 	for _, policy := range a.Policies {
@@ -33,13 +36,13 @@ func (f *Finder) DeniedByZtunnel(a *dataplane.Authorization) (out []result.Cause
 				Object: policy.Source.Ref(),
 				Text:   "PILOT_AUTO_ALLOW_WAYPOINT_POLICY is enabled, so istiod creates a policy that allows connections only from this waypoint",
 			})
-		case len(policy.Groups)+len(policy.HTTPFields) == 0:
+		case len(policy.Groups)+len(policy.HTTPFields)+len(policy.TrustDomainFields) == 0:
 			empty = append(empty, result.Cause{
 				Object: policy.Source.Ref(), Field: "spec.rules", Word: result.CauseNoRules,
 				Text: "this policy has no rules, so it denies all traffic that no other policy allows",
 			})
 		default:
-			out = append(out, UnenforceableRules(policy)...)
+			out = append(out, inexactRules(policy)...)
 			for group := range min(len(policy.Groups), mostNamed) {
 				out = append(out, f.ztunnelRule(policy, group, a.Connection, "this ALLOW rule does not match"))
 			}
@@ -73,28 +76,40 @@ func TestsSourceAddress(rule *security.Rule) bool { return testsAttribute(rule, 
 // TestsRemoteAddress reports whether a rule has remoteIpBlocks, notRemoteIpBlocks or a condition on remote.ip.
 func TestsRemoteAddress(rule *security.Rule) bool { return testsAttribute(rule, "remote.ip") }
 
+func inexactRules(policy *wds.Authorization) []result.Cause {
+	return append(UnenforceableRules(policy), UnenforceableTrustDomains(policy)...)
+}
+
 // UnenforceableRules describes what ztunnel does with each rule of a policy that has HTTP fields.
-func UnenforceableRules(policy *wds.Authorization) (out []result.Cause) {
-	var rules []int
-	fields := map[int][]string{}
-	for _, field := range policy.HTTPFields {
-		if fields[field.Rule] == nil {
-			rules = append(rules, field.Rule)
-		}
-		if !slices.Contains(fields[field.Rule], field.Name) {
-			fields[field.Rule] = append(fields[field.Rule], field.Name)
-		}
+func UnenforceableRules(policy *wds.Authorization) []result.Cause {
+	return describeRules(policy, policy.HTTPFields, "ztunnel cannot evaluate HTTP fields (%s)",
+		"denies every connection that matches the rule's non-HTTP fields")
+}
+
+// UnenforceableTrustDomains describes what ztunnel does with each rule whose trust domains it cannot express as principals.
+func UnenforceableTrustDomains(policy *wds.Authorization) []result.Cause {
+	return describeRules(policy, policy.TrustDomainFields, "ztunnel cannot enforce %s as written", "can also deny other trust domains")
+}
+
+// describeRules returns a cause for each rule that has some fields. widened is the effect on a DENY rule that keeps other conditions.
+func describeRules(policy *wds.Authorization, fields []wds.RuleField, problem, widened string) (out []result.Cause) {
+	names := map[int][]string{}
+	for _, field := range fields {
+		names[field.Rule] = append(names[field.Rule], field.Name)
 	}
-	for _, rule := range rules {
-		effect := "this ALLOW rule allows no connections"
-		if group := slices.Index(policy.RuleIndexes, rule); policy.Deny && group >= 0 && policy.Groups[group].CanMatch() {
-			effect = "this DENY rule denies every connection that matches the rule's non-HTTP fields"
-		} else if policy.Deny {
+	for _, rule := range slices.Sorted(maps.Keys(names)) {
+		effect := "this DENY rule " + widened
+		switch group := slices.Index(policy.RuleIndexes, rule); {
+		case !policy.Deny:
+			effect = "this ALLOW rule allows no connections"
+		case policy.MatchesAll(policy.Groups[group]):
+			effect = "this DENY rule denies every connection"
+		case !policy.CanMatch(policy.Groups[group]):
 			effect = "this DENY rule denies no connections"
 		}
 		out = append(out, result.Cause{
 			Object: policy.Source.Ref(), Field: fmt.Sprintf("spec.rules[%d]", rule),
-			Text: "ztunnel cannot evaluate HTTP fields (" + strings.Join(fields[rule], ", ") + "), so " + effect,
+			Text: fmt.Sprintf(problem, strings.Join(names[rule], ", ")) + ", so " + effect,
 		})
 	}
 	return out

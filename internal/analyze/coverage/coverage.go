@@ -53,6 +53,8 @@ var rules = []func(*Comparison){
 	(*Comparison).checkHeadlessPorts,
 	(*Comparison).checkPodAddresses,
 	(*Comparison).checkUnknownKeyServers,
+	(*Comparison).checkLoopbackKeyServers,
+	(*Comparison).checkNewerPatches,
 	(*Comparison).checkUnverifiable,
 	(*Comparison).checkTLSSecrets,
 	(*Comparison).checkOperatorHosts,

@@ -27,10 +27,19 @@ var httpRuleAtZtunnel = &Rule{
 						Cause: fmt.Sprintf("The policy applies to %s. %s %s", workloadName(pod), sentence(c.Text), p.httpRuleAdvice(c)),
 					})
 				}
+				for _, c := range cause.UnenforceableTrustDomains(policy) {
+					p.Report(result.Finding{
+						Object: c.Object, Field: c.Field, Message: "policy rule restricts trust domains in a way that ztunnel cannot enforce",
+						Cause: fmt.Sprintf("The policy applies to %s. %s %s", workloadName(pod), sentence(c.Text), trustDomainAdvice),
+					})
+				}
 			}
 		}
 	},
 }
+
+const trustDomainAdvice = "Use a wildcard only at the end of a trust domain, and combine trustDomains only with exact principals " +
+	"in those domains."
 
 // httpRuleAdvice does not recommend a waypoint for client addresses: the policy would then not apply to external clients at all.
 func (p *Pass) httpRuleAdvice(c result.Cause) string {

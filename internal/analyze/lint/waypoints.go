@@ -171,9 +171,9 @@ func (p *Pass) reportGatewaysDeniedByZtunnel() {
 	}
 }
 
-// reportLiteralTrustDomains is the part of MA1017 for principals that istiod rewrites for Envoy, but not for ztunnel (ZT-5).
+// reportLiteralTrustDomains is the part of MA1017 for principals that an older istiod rewrites for Envoy, but not for ztunnel (ZT-5).
 func (p *Pass) reportLiteralTrustDomains(view *mesh.View, policy *authorizationPolicy, rule int) {
-	if len(p.ambient().byPolicy[policy.Ref()]) == 0 {
+	if view.Behaviours.Ambient.TrustDomains || len(p.ambient().byPolicy[policy.Ref()]) == 0 {
 		return
 	}
 	for i, from := range policy.Spec.GetRules()[rule].GetFrom() {
@@ -185,8 +185,9 @@ func (p *Pass) reportLiteralTrustDomains(view *mesh.View, policy *authorizationP
 				p.Report(result.Finding{
 					Object: policy.Ref(), Field: field + ".principals",
 					Message: "principal " + principal + " matches no client in this mesh when ztunnel enforces the policy",
-					Cause:   "Unlike sidecars, ztunnel does not treat " + domain + " as an alias of the mesh's trust domain." + didYouMean(actual),
-					Fix:     []result.Fix{{Object: policy.Ref(), Field: field, YAML: "principals: " + list(principals, principal, actual)}},
+					Cause: "In Istio " + view.Version.String() + ", ztunnel does not treat " + domain +
+						" as an alias of the mesh's trust domain, although sidecars do." + didYouMean(actual),
+					Fix: []result.Fix{{Object: policy.Ref(), Field: field, YAML: "principals: " + list(principals, principal, actual)}},
 				})
 			}
 		}

@@ -67,6 +67,9 @@ func (p *Pass) outside() {
 		if text := view.UnknownVersion(); text != "" {
 			p.NotJudged(result.Ref{}, "%s", text)
 		}
+		for _, version := range view.NewerPatches() {
+			p.NotJudged(result.Ref{}, "%s", mesh.NewerPatchText(version))
+		}
 	}
 	for _, gap := range p.Audit.Gaps {
 		if gap.Kind == result.Assumed && gap.Object.Kind == "Namespace" {

@@ -33,7 +33,7 @@ func (p *Pass) workloads(namespace string) []workload {
 	for i := range snap.Pods {
 		pod := &snap.Pods[i]
 		isFirst := i == 0 || !isReplica(pod, &snap.Pods[i-1])
-		if isFirst && !inventory.IsAssumedZtunnel(pod) {
+		if isFirst && !pod.IsAssumedZtunnel() {
 			add(workload{pod.Namespace, pod.Name, pod.Labels, orDefault(pod.ServiceAccount)})
 		}
 	}

@@ -154,7 +154,7 @@ func (c *comparison) wanted(original, existing *Policy) Spec {
 	authorization, isAuthorization := spec.(*security.AuthorizationPolicy)
 	if isAuthorization && existing != nil && c.mayBeTrimmed(original, selected) {
 		copied, _ := existing.Spec.(*security.AuthorizationPolicy)
-		authorization.Rules = append(authorization.Rules, httpRules(copied)...)
+		authorization.Rules = append(authorization.Rules, c.httpRules(copied)...)
 	}
 	if !HasEffect(spec) {
 		return nil
@@ -162,15 +162,16 @@ func (c *comparison) wanted(original, existing *Policy) Spec {
 	return spec
 }
 
-func httpRules(spec *security.AuthorizationPolicy) []*security.Rule {
-	return slices.DeleteFunc(slices.Clone(spec.GetRules()), wds.CanEnforce)
+func (c *comparison) httpRules(spec *security.AuthorizationPolicy) []*security.Rule {
+	return slices.DeleteFunc(slices.Clone(spec.GetRules()), wds.CanEnforce(c.view))
 }
 
 // mayBeTrimmed reports whether a plan may have removed the HTTP rules from an original, so that only the copy has them.
 // It does so once no selected workload gets a sidecar, and never for a mesh-wide policy.
 func (c *comparison) mayBeTrimmed(original *Policy, selected []*snapshot.Pod) bool {
 	authorization, _ := original.Spec.(*security.AuthorizationPolicy)
-	return original.Namespace != c.view.RootNamespace && len(httpRules(authorization)) == 0 && !slices.ContainsFunc(selected, c.keepsSidecar)
+	return original.Namespace != c.view.RootNamespace && len(c.httpRules(authorization)) == 0 &&
+		!slices.ContainsFunc(selected, c.keepsSidecar)
 }
 
 func (c *comparison) keepsSidecar(pod *snapshot.Pod) bool {

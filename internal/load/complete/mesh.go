@@ -15,6 +15,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/model/gatewayapi"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/model/proxyconfig"
 	"github.com/mesh-audit/mesh-audit/internal/resource/imageref"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
@@ -97,7 +98,7 @@ func findMesh(r *load.Result, o snapshot.Overrides) meshFacts {
 	for k, v := range o.Env {
 		env[k] = v
 	}
-	f.version = cmp.Or(f.version, snapshot.DefaultVersion)
+	f.version = cmp.Or(f.version, o.DefaultVersion, snapshot.DefaultVersion)
 	f.cluster = cmp.Or(env["CLUSTER_ID"], "Kubernetes")
 	f.injectOnRequest, f.proxyLimits = injectsOnlyOnRequest(r), injectorLimits(r)
 	f.readGateways(env)
@@ -166,6 +167,8 @@ func (f *meshFacts) readGateways(env map[string]string) {
 	f.deploys.ClassLabel = !slices.ContainsFunc([]string{"1.24", "1.25", "1.26", "1.27"}, func(line string) bool {
 		return f.version == line || strings.HasPrefix(f.version, line+".")
 	})
+	version, _ := mesh.ParseVersion(f.version) // zero for a custom tag
+	f.deploys.SortsSets = mesh.BehavioursOf(version).GatewayAPI.SortedListenerSets
 }
 
 // autoAllocates: the allocating controller is on by default from 1.25 (FLAG-7).

@@ -1,7 +1,6 @@
 package install
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +8,7 @@ import (
 	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
 	securityv1 "istio.io/client-go/pkg/apis/security/v1"
 	appsv1 "k8s.io/api/apps/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load"
@@ -45,7 +45,7 @@ func Ambient(r *load.Result) bool {
 // It replaces each rejected object with a diagnostic. The mesh that r is overlaid on may be nil.
 func Validate(r *load.Result, overrides snapshot.Overrides, on *snapshot.Snapshot) {
 	oldest := slices.MinFunc(controlPlanes(r, overrides, on), func(a, b *mesh.View) int {
-		return cmp.Compare(a.Version.Minor, b.Version.Minor)
+		return a.Version.Compare(b.Version)
 	})
 	version, isAssumed := oldest.Version, oldest.Istiod == nil && overrides.IstioVersion == "" && r.Rendering != nil
 	if r.Rendering != nil && uint64(version.Minor) > minorOf(snapshot.DefaultVersion) {
@@ -55,6 +55,9 @@ func Validate(r *load.Result, overrides snapshot.Overrides, on *snapshot.Snapsho
 		r.Objects = slices.DeleteFunc(r.Objects, isGatewayAPICRD)
 	}
 	r.Objects = slices.DeleteFunc(r.Objects, func(o load.Object) bool {
+		if oldest.Behaviours.ForbidsInternalAnnotation && rejectInternalAnnotation(r, o) {
+			return true
+		}
 		if policy, ok := o.Obj.(*securityv1.AuthorizationPolicy); ok && policy.UID == "" && !isAssumed {
 			return rejectIfTooNew(r, o, version)
 		}
@@ -80,6 +83,23 @@ func Validate(r *load.Result, overrides snapshot.Overrides, on *snapshot.Snapsho
 		}
 		return false
 	})
+}
+
+// rejectInternalAnnotation adds a diagnostic for a new Istio resource with an annotation that only istiod may set.
+func rejectInternalAnnotation(r *load.Result, o load.Object) bool {
+	meta, hasMeta := o.Obj.(metav1.Object)
+	isIstio := strings.HasSuffix(o.Obj.GetObjectKind().GroupVersionKind().Group, ".istio.io")
+	if !hasMeta || !isIstio || meta.GetUID() != "" {
+		return false
+	}
+	for _, key := range mesh.InternalAnnotations {
+		if _, isSet := meta.GetAnnotations()[key]; isSet {
+			text := "metadata.annotations: " + key + " is reserved for istiod. Remove this annotation"
+			r.Diagnostics = append(r.Diagnostics, result.Diagnostic{Source: o.Source, Object: refOf(o), Text: text})
+			return true
+		}
+	}
+	return false
 }
 
 // rejectIfTooNew adds a diagnostic for an object that only a later version of Istio accepts.

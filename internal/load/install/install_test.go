@@ -129,7 +129,7 @@ func TestInvalidSettings(t *testing.T) {
 func TestResolveVersion(t *testing.T) {
 	for declared, want := range map[string]string{
 		"v1.27.3": "1.27.3", "~1.27.18": "1.27.18", ">=1.28.0 <1.28.2": "1.28.1", // 1.28.1 gives pools several ports
-		"1.30": "1.30.8", "1.40": "1.40.0", "": "", "*": "", "main": "",
+		"1.30": "1.30.10", "1.40": "1.40.0", "": "", "*": "", "main": "",
 	} {
 		if got, _ := resolveVersion(declared); got != want {
 			t.Errorf("resolveVersion(%q) = %q, want %q", declared, got, want)

@@ -96,3 +96,19 @@ func UpdatePatches(s *snapshot.Snapshot) {
 		}
 	}
 }
+
+// KeepDefaultPatch makes the analysis of a snapshot file assume the patch release that was the default when it was saved.
+// The images of its synthesized proxies show that release. A comparison uses the current default on both sides instead.
+func KeepDefaultPatch(s *snapshot.Snapshot) {
+	hasEarlierDefault := func(pod snapshot.Pod) bool {
+		return pod.Assumed && pod.Proxy != nil && slices.Contains(earlierDefaults, imageref.Tag(pod.Proxy.Image))
+	}
+	for _, cluster := range s.Clusters() {
+		if i := slices.IndexFunc(cluster.Pods, hasEarlierDefault); i >= 0 {
+			cluster.Overrides.DefaultVersion = imageref.Tag(cluster.Pods[i].Proxy.Image)
+		}
+	}
+}
+
+// earlierDefaults are the patch releases of the default minor version that earlier builds assumed.
+var earlierDefaults = []string{"1.32.0"}

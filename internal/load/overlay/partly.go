@@ -9,7 +9,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/complete"
-	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
@@ -150,7 +149,7 @@ func isOnlyScaled(rollout snapshot.Key, base, head *snapshot.Snapshot) bool {
 
 // withNeededZtunnels decides on the synthesized ztunnels that only one side has. They exist while a pod is in ambient mode.
 func withNeededZtunnels(mixed, base, head *snapshot.Snapshot) *snapshot.Snapshot {
-	isZtunnel := func(p snapshot.Pod) bool { return inventory.IsAssumedZtunnel(&p) }
+	isZtunnel := func(p snapshot.Pod) bool { return p.IsAssumedZtunnel() }
 	isAmbient := func(p snapshot.Pod) bool { return p.Annotations[snapshot.RedirectionAnnotation] != "" }
 	inBase := slices.ContainsFunc(base.Pods, isZtunnel)
 	if inBase == slices.ContainsFunc(head.Pods, isZtunnel) || inBase == slices.ContainsFunc(mixed.Pods, isAmbient) {

@@ -105,6 +105,9 @@ func (f *filler) fill(v reflect.Value, path string) {
 	if strings.HasSuffix(path, ".Istiods.AnalyzedVersion") { // only a comparison with a stored file sets it
 		return
 	}
+	if strings.HasSuffix(path, ".Overrides.DefaultVersion") { // it is derived when the file is read
+		return
+	}
 	if strings.HasSuffix(path, ".ScalesFromZero") { // only a simulated pod has it
 		return
 	}

@@ -178,8 +178,8 @@ func (b *backends) httpRoute(r *httpRule) (*networking.HTTPRoute, error) {
 			return nil, err
 		}
 	}
-	if b.Behaviours.Retries && b.experimental(b.kind) {
-		retries(r.retry, out)
+	if b.Behaviours.Retries && b.keepsRetries(b.kind) {
+		retries(r.retry, b.defaultAttempts(b.kind), out)
 	}
 	timeouts(r.timeouts, out)
 	live, weight := weights(r.backends, httpBackend)
@@ -248,11 +248,11 @@ func timeouts(t *gw.HTTPRouteTimeouts, out *networking.HTTPRoute) {
 	}
 }
 
-func retries(r *gw.HTTPRouteRetry, out *networking.HTTPRoute) {
+func retries(r *gw.HTTPRouteRetry, defaultAttempts int, out *networking.HTTPRoute) {
 	if r == nil {
 		return
 	}
-	out.Retries = &networking.HTTPRetry{Attempts: int32(or(r.Attempts, 2))}
+	out.Retries = &networking.HTTPRetry{Attempts: int32(or(r.Attempts, defaultAttempts))}
 	if r.Backoff != nil {
 		out.Retries.Backoff = cmp.Or(duration(r.Backoff), &durationpb.Duration{})
 	}

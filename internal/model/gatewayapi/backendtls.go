@@ -63,7 +63,7 @@ func (t *translation) backendTLS() {
 	for _, to := range targets {
 		for _, host := range to.hosts {
 			if len(to.policies) > 0 {
-				t.out.DestinationRules = append(t.out.DestinationRules, to.rule(host, t.InvalidCABundles))
+				t.out.DestinationRules = append(t.out.DestinationRules, to.rule(host, t.Input))
 			}
 		}
 	}
@@ -106,7 +106,7 @@ func (to *target) port(name string) *securedPort {
 	return nil
 }
 
-func (to *target) rule(host string, invalid []snapshot.InvalidCABundle) snapshot.Config[*networking.DestinationRule] {
+func (to *target) rule(host string, in *Input) snapshot.Config[*networking.DestinationRule] {
 	name := to.name + "~" + madeOfGateways
 	if to.kind == "ServiceEntry" {
 		name = to.name + "~" + strings.ReplaceAll(host, ".", "-") + "~" + madeOfGateways
@@ -114,7 +114,7 @@ func (to *target) rule(host string, invalid []snapshot.InvalidCABundle) snapshot
 	policy := &networking.TrafficPolicy{}
 	var parents []string
 	for i, p := range to.policies {
-		settings := clientTLS(p, invalid)
+		settings := clientTLS(p, in)
 		if section := to.sections[i]; section == "" {
 			policy.Tls = settings
 		} else {
@@ -133,7 +133,7 @@ func (to *target) rule(host string, invalid []snapshot.InvalidCABundle) snapshot
 
 // clientTLS: only a ConfigMap can hold the authorities; where something else is named,
 // proxies get none that works, so that nothing is sent in the clear.
-func clientTLS(p object[*gw.BackendTLSPolicySpec], invalid []snapshot.InvalidCABundle) *networking.ClientTLSSettings {
+func clientTLS(p object[*gw.BackendTLSPolicySpec], in *Input) *networking.ClientTLSSettings {
 	v := &p.spec.Validation
 	out := &networking.ClientTLSSettings{Mode: networking.ClientTLSSettings_SIMPLE, Sni: string(v.Hostname)}
 	for _, name := range v.SubjectAltNames {
@@ -144,11 +144,14 @@ func clientTLS(p object[*gw.BackendTLSPolicySpec], invalid []snapshot.InvalidCAB
 			out.SubjectAltNames = append(out.SubjectAltNames, string(name.URI))
 		}
 	}
+	if in.Flags.VerifiesHostname && len(v.SubjectAltNames) == 0 && v.Hostname != "" {
+		out.SubjectAltNames = []string{string(v.Hostname)}
+	}
 	if v.WellKnownCACertificates == nil && len(v.CACertificateRefs) > 0 {
 		out.CredentialName = "invalid://"
 		ref := &v.CACertificateRefs[0]
 		key := snapshot.Key{Kind: "ConfigMap", Namespace: p.Namespace, Name: string(ref.Name)}
-		if ref.Kind == "ConfigMap" && ref.Group == "" && snapshot.Find(invalid, key) == nil {
+		if ref.Kind == "ConfigMap" && ref.Group == "" && snapshot.Find(in.InvalidCABundles, key) == nil {
 			out.CredentialName = "configmap://" + p.Namespace + "/" + string(ref.Name)
 		}
 	}

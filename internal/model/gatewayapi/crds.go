@@ -73,13 +73,34 @@ func (t *translation) unreadRelease(kind string, crd *snapshot.CRD) string {
 	default:
 		return ""
 	}
-	// A release candidate counts as the release.
-	if release, err := version.ParseGeneric(crd.Release); err == nil && release.AtLeast(version.MustParseGeneric(first)) {
+	if isFromRelease(crd, first) {
 		return ""
 	}
 	return "the cluster's " + kind + " CRD is from release " + cmp.Or(crd.Release,
 		"unknown") + " of the Gateway API, but this istiod requires " + first + " or later"
 }
 
-// experimental reports whether the API server keeps the experimental fields of a kind.
-func (t *translation) experimental(kind string) bool { return t.CRDs[kind].Channel != "standard" }
+// isFromRelease reports whether a CRD is from some release or a later one. A release candidate counts as the release.
+func isFromRelease(crd *snapshot.CRD, first string) bool {
+	release, err := version.ParseGeneric(crd.Release)
+	return err == nil && release.AtLeast(version.MustParseGeneric(first))
+}
+
+// hasStandardRetries reports whether a kind's CRD has retry in the standard channel, with a default number of attempts.
+func (t *translation) hasStandardRetries(kind string) bool {
+	crd := t.CRDs[kind]
+	return isFromRelease(&crd, "1.7")
+}
+
+// keepsRetries reports whether the API server keeps the retry field of a kind.
+func (t *translation) keepsRetries(kind string) bool {
+	return t.CRDs[kind].Channel != "standard" || t.hasStandardRetries(kind)
+}
+
+// defaultAttempts is the API server's default if it has one, and otherwise istiod's.
+func (t *translation) defaultAttempts(kind string) int {
+	if t.hasStandardRetries(kind) {
+		return 1
+	}
+	return 2
+}

@@ -3,6 +3,7 @@ package gatewayapi
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -31,6 +32,7 @@ type DeployOptions struct {
 	ClassLabel bool // from 1.28 on what is made is labelled with the class
 	Waypoint   bool // the Gateway is a waypoint (WP-14; the chart's waypoint.yaml)
 	EastWest   bool // the Gateway is an ambient east-west gateway, which has the same template (AMC-11)
+	SortsSets  bool // see Behaviours.SortedListenerSets
 }
 
 // Deployed is the Deployment and the Service that istiod makes for a managed Gateway
@@ -99,7 +101,7 @@ func Deployed(g *gw.Gateway, sets []*gw.ListenerSet, o DeployOptions) (*appsv1.D
 	service.Labels = joined(ownLabels, names, managed)
 	service.Spec = corev1.ServiceSpec{
 		Type:     corev1.ServiceType(cmp.Or(g.Annotations["networking.istio.io/service-type"], string(serviceType))),
-		Selector: selector, Ports: servicePorts(g, sets),
+		Selector: selector, Ports: servicePorts(g, sets, o.SortsSets),
 	}
 	if o.Waypoint || o.EastWest {
 		pod := &deployment.Spec.Template
@@ -132,7 +134,7 @@ func joined(list ...map[string]string) map[string]string {
 
 // servicePorts: one for health checks, and one for each port that any listener has,
 // named after the first on it (GWA-30).
-func servicePorts(g *gw.Gateway, sets []*gw.ListenerSet) []corev1.ServicePort {
+func servicePorts(g *gw.Gateway, sets []*gw.ListenerSet, sortsSets bool) []corev1.ServicePort {
 	const longest = 63
 	used, taken := map[string]bool{}, map[gw.PortNumber]bool{}
 	var out []corev1.ServicePort
@@ -156,11 +158,18 @@ func servicePorts(g *gw.Gateway, sets []*gw.ListenerSet) []corev1.ServicePort {
 		l := &g.Spec.Listeners[i]
 		add(string(l.Name), l.Port, strings.ToLower(string(l.Protocol)))
 	}
+	var entries []gw.ListenerEntry
 	for _, set := range sets {
-		for i := range set.Spec.Listeners {
-			l := &set.Spec.Listeners[i]
-			add(string(l.Name), entryPort(l), strings.ToLower(string(l.Protocol)))
-		}
+		entries = append(entries, set.Spec.Listeners...)
+	}
+	if sortsSets {
+		slices.SortFunc(entries, func(a, b gw.ListenerEntry) int {
+			return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(entryPort(&a), entryPort(&b)), cmp.Compare(a.Protocol, b.Protocol))
+		})
+	}
+	for i := range entries {
+		l := &entries[i]
+		add(string(l.Name), entryPort(l), strings.ToLower(string(l.Protocol)))
 	}
 	return out
 }

@@ -45,6 +45,8 @@ type Flags struct {
 	EastWest     bool   // the proxies of the class istio-east-west are predicted (AMC-11)
 	Controller   string // PILOT_GATEWAY_API_CONTROLLER_NAME
 	DefaultClass string // PILOT_GATEWAY_API_DEFAULT_GATEWAYCLASS_NAME
+
+	VerifiesHostname bool // ENABLE_GATEWAY_API_TLS_HOSTNAME_VALIDATION
 }
 
 // Behaviours are the differences between Istio versions that no flag controls.
@@ -77,6 +79,8 @@ type Behaviours struct {
 	PoolAppProtocol    bool // GWA-53: those ports have the pool's appProtocol
 	MergedPickers      bool // GWA-54: every route of a host keeps its pickers; before, only the oldest did
 	PoolServedEndpoint bool // GWA-55: the load balancer reports the endpoint that served a request
+	PickerAuthority    bool // GWA-55: requests to an endpoint picker have its host name as the authority
+	SortedListenerSets bool // GWA-30: the listeners of ListenerSets become Service ports in order of their names
 	XBackends          bool // REG-26: XBackends are read with the alpha flag
 
 	BackendPickers bool // GWA-54: each pool of a rule has its own picker; before, the rule had that of its last backend

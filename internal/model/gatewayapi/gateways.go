@@ -109,6 +109,7 @@ func (t *translation) gateway(o object[*gw.GatewaySpec], sets []object[*gw.Liste
 			entry := set.spec.Listeners[i]
 			b.listen("ListenerSet", set.Meta, i, gw.Listener{
 				Name: entry.Name, Hostname: entry.Hostname, Port: entryPort(&entry), Protocol: entry.Protocol, TLS: entry.TLS, AllowedRoutes: entry.AllowedRoutes,
+				Filters: entry.Filters,
 			})
 		}
 	}

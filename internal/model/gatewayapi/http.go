@@ -224,7 +224,7 @@ func (t *translation) convert(kind string, m *snapshot.Meta, rules []httpRule, m
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", field, err)
 		}
-		if r.retry != nil && !t.experimental(kind) {
+		if r.retry != nil && !t.keepsRetries(kind) {
 			t.idle(m, field+".retry", "GWA-14",
 				false, "the cluster's "+kind+" CRD is from the standard channel of the Gateway API, so the API server drops this experimental field")
 		}

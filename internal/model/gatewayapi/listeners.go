@@ -41,6 +41,9 @@ func (b *binding) listen(kind string, m *snapshot.Meta, i int, l gw.Listener) {
 		return
 	}
 	b.kept = append(b.kept, l)
+	if l.Filters != nil {
+		b.idle(m, field+".filters", "GWA-22", true, "istiod does not support listener filters, so requests skip them")
+	}
 	if l.TLS == nil && (l.Protocol == gw.HTTPSProtocolType || l.Protocol == gw.TLSProtocolType) {
 		b.idle(m, field, "GWA-21", false, "listener "+string(l.Name)+" has protocol "+string(l.Protocol)+" but no tls section")
 		return

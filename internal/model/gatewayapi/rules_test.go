@@ -61,6 +61,12 @@ func TestRules(t *testing.T) {
 		{"GWA-14 an experimental field in the standard channel", []string{gatewayOfShop, route("a", "{retry: {attempts: 3}, backendRefs: [{name: web, port: 80}]}")}, func(in *gatewayapi.Input) {
 			in.CRDs = map[string]snapshot.CRD{"HTTPRoute": {Release: "v1.6.0", Channel: "standard", Served: []string{"v1"}}}
 		}, []string{listener, merged + " web.shop.svc.cluster.local", "idle GWA-14 shop/a spec.rules[0].retry"}},
+		{"GWA-14 retry is standard in 1.7", []string{gatewayOfShop, route("a", "{retry: {attempts: 3}, backendRefs: [{name: web, port: 80}]}")},
+			func(in *gatewayapi.Input) {
+				in.CRDs = map[string]snapshot.CRD{"HTTPRoute": {Release: "v1.7.0", Channel: "standard", Served: []string{"v1"}}}
+			}, []string{listener, merged + " web.shop.svc.cluster.local"}},
+		{"GWA-22 listener filters", []string{strings.Replace(gatewayOfShop, "port: 80", "port: 80, filters: {requests: [{type: ExternalAuth}]}", 1)},
+			nil, []string{listener, "idle GWA-22 shop/gw spec.listeners[0].filters"}},
 		{"GWA-15 of a route a tag is not enough", []string{gatewayOfShop, route("a", "{}") + " istio.io/rev=stable"}, nil, []string{listener}},
 		{"GWA-15 its own revision is", []string{gatewayOfShop, route("a", "{}") + " istio.io/rev=blue"}, nil, []string{listener, merged + " 500"}},
 		{"GWA-17 a class of another controller", []string{gatewayOfShop, "GatewayClass /istio {controllerName: example.com/other}", route("a", "{}")}, nil, nil},

@@ -1,5 +1,12 @@
 package mesh
 
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
+	"github.com/mesh-audit/mesh-audit/internal/resource/imageref"
+)
+
 // AmbientBehaviors are the differences in ambient mode between Istio versions.
 type AmbientBehaviors struct {
 	NamespaceIngressLabel      bool // AMB-15: istio.io/ingress-use-waypoint is also read from the Namespace
@@ -22,6 +29,34 @@ type AmbientBehaviors struct {
 
 	StrictPorts        bool // ZT-5: a STRICT port of a PERMISSIVE or DISABLE workload is also enforced in a STRICT mesh
 	UnlabeledWorkloads bool // ZT-5: no selector matches a workload without labels; before, every selector did
+	TrustDomains       bool // ZT-5: principals have the aliases of the trust domain, and trustDomains are enforced
+	EmptySelectors     bool // ZT-5: a policy with an empty selector is like one without a selector
+	InheritedPortModes bool // ZT-5: a PERMISSIVE or DISABLE port is exempt from every inherited STRICT mode
+	emptyDenyMatches   bool // ZT-5: see View.ZtunnelMatchesEmptyDeny
+}
+
+// ZtunnelVersions returns the distinct versions of the view's ztunnels. They follow istiod's version if the user specifies that,
+// if their images have istiod's tag, which can stand for a range, or if they are not in the input.
+func (v *View) ZtunnelVersions() (versions []Version) {
+	isOverridden := v.Home.Snapshot.Overrides.IstioVersion != ""
+	for _, p := range v.Ztunnels {
+		version := p.Version
+		hasIstiodTag := v.Istiod != nil && imageref.Tag(p.Pod.Proxy.Image) == imageref.Tag(v.Istiod.Image)
+		if isOverridden || hasIstiodTag || p.Pod.IsAssumedZtunnel() {
+			version = v.Version
+		}
+		versions = lists.AppendNew(versions, version)
+	}
+	if len(versions) == 0 {
+		return []Version{v.Version}
+	}
+	return versions
+}
+
+// ZtunnelMatchesEmptyDeny reports whether a ztunnel treats a DENY entry with only HTTP fields as matching every connection.
+// That depends on ztunnel's version, not on istiod's (ztunnel src/rbac.rs). During a rollout, the stricter version decides.
+func (v *View) ZtunnelMatchesEmptyDeny() bool {
+	return slices.ContainsFunc(v.ZtunnelVersions(), func(version Version) bool { return BehavioursOf(version).Ambient.emptyDenyMatches })
 }
 
 // requiresAmbient marks a flag that stays zero without PILOT_ENABLE_AMBIENT, which must precede it in the table

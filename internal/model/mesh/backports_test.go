@@ -1,6 +1,11 @@
 package mesh
 
-import "testing"
+import (
+	"slices"
+	"testing"
+
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+)
 
 // The versions are from the announcements of Istio's patch releases.
 // Before 1.30, pilot/pkg/serviceregistry/serviceentry uses labels.Instance.Match, which is false for an empty selector.
@@ -71,5 +76,51 @@ func TestBackportedFlags(t *testing.T) {
 		if set.StrictGatewayMerging != want.strict || unset.StrictGatewayMerging != want.strictByDefault || hasWindow != want.window {
 			t.Errorf("%s: got %t, %t and %t, want %+v", text, set.StrictGatewayMerging, unset.StrictGatewayMerging, hasWindow, want)
 		}
+	}
+}
+
+// The versions are from Istio's and ztunnel's source code at each release tag.
+func TestBackportsAfter1320(t *testing.T) {
+	const never = 99
+	early, late := [3]int{9, 5, 1}, [3]int{10, 6, 2}
+	for name, c := range map[string]struct {
+		has   func(Behaviours) bool
+		first [3]int // the patch of 1.30, 1.31 and 1.32
+	}{
+		"trust domains":        {func(b Behaviours) bool { return b.Ambient.TrustDomains }, early},
+		"nested tunnels":       {func(b Behaviours) bool { return b.HBONE.nestingNeedsMultiNetwork }, early},
+		"keepalive":            {func(b Behaviours) bool { return b.HBONE.Keepalive }, early},
+		"empty DNS clusters":   {func(b Behaviours) bool { return b.HBONE.SkipsEmptyDNSClusters }, early},
+		"spans":                {func(b Behaviours) bool { return b.HBONE.ServiceSpans }, early},
+		"picker authority":     {func(b Behaviours) bool { return b.GatewayAPI.PickerAuthority }, early},
+		"port order":           {func(b Behaviours) bool { return b.GatewayAPI.SortedListenerSets }, early},
+		"internal annotations": {func(b Behaviours) bool { return b.ForbidsInternalAnnotation }, early},
+		"empty selectors":      {func(b Behaviours) bool { return b.Ambient.EmptySelectors }, late},
+		"inherited modes":      {func(b Behaviours) bool { return b.Ambient.InheritedPortModes }, late},
+		"name table":           {func(b Behaviours) bool { return b.GatewayNameTable }, late},
+		"consumer routes":      {func(b Behaviours) bool { return b.ConsumerTCPRoutes }, late},
+		"HTTP-only DENY":       {func(b Behaviours) bool { return b.Ambient.emptyDenyMatches }, [3]int{never, 6, 2}},
+		"tunnel marker":        {func(b Behaviours) bool { return b.HBONE.MarksAllTunnels }, [3]int{never, 6, 1}},
+		"CRL":                  {func(b Behaviours) bool { return b.MetadataCertificateCRL }, [3]int{never, 5, 1}},
+	} {
+		for line, first := range c.first {
+			for patch := range 12 {
+				v := Version{Major: 1, Minor: 30 + line, Patch: patch}
+				if got := c.has(BehavioursOf(v)); got != (patch >= first) {
+					t.Errorf("%s in %s: got %t", name, v, got)
+				}
+			}
+		}
+	}
+}
+
+func TestNewestReleasesIncludeEveryRow(t *testing.T) {
+	for _, release := range NewestReleases {
+		if last := slices.Max(KnownPatches(release.Major, release.Minor)); last > release.Patch {
+			t.Errorf("a row names patch %d, which is newer than %s", last, release)
+		}
+	}
+	if newest.String() != snapshot.DefaultVersion {
+		t.Errorf("the default version is %s, but the newest known release is %s", snapshot.DefaultVersion, newest)
 	}
 }

@@ -103,6 +103,11 @@ type Behaviours struct {
 	LimitKnown    bool // CP-4: Go then goes by the container's limit (istiod is built as Go 1.25 has it); before, by the machine
 
 	GatewaysByProtocol bool // EDS-9: each endpoint, not the proxy, decides between the gateways for HBONE and for Istio mutual TLS
+
+	GatewayNameTable          bool // SIZE-26: a gateway's name table has all visible services; before, none
+	ConsumerTCPRoutes         bool // LDS-10: a TCPRoute or TLSRoute for another namespace's Service applies only in its own namespace
+	MetadataCertificateCRL    bool // SIZE-5: a DestinationRule's caCrl also applies with the certificates in a proxy's metadata
+	ForbidsInternalAnnotation bool // GW-1: the webhook rejects the InternalAnnotations, and istiod ignores them
 }
 
 // behaviour is one row: from which exact versions a behaviour holds.
@@ -289,7 +294,31 @@ var behaviours = []behaviour{
 	{"AMB-13", minor(32), func(b *Behaviours) { b.HBONE.SidecarIdentityHeader = true }},
 	{"WP-9", minor(32), func(b *Behaviours) { b.HBONE.ServiceJWKS = true }},
 	{"TRAP-40", minor(25), func(b *Behaviours) { b.TerminatingEndpoints = true }},
+	{"ZT-5", earlyDecember2026, func(b *Behaviours) { b.Ambient.TrustDomains = true }},
+	{"ZT-5", midDecember2026, func(b *Behaviours) { b.Ambient.EmptySelectors = true }},
+	{"ZT-5", midDecember2026, func(b *Behaviours) { b.Ambient.InheritedPortModes = true }},
+	{"ZT-5", releases{{1, 31, 6, ""}, {1, 32, 2, ""}}, func(b *Behaviours) { b.Ambient.emptyDenyMatches = true }},
+	{"WP-7", earlyDecember2026, func(b *Behaviours) { b.HBONE.nestingNeedsMultiNetwork = true }},
+	{"AMB-10", earlyDecember2026, func(b *Behaviours) { b.HBONE.Keepalive = true }},
+	{"AMB-10", releases{{1, 31, 6, ""}, {1, 32, 1, ""}}, func(b *Behaviours) { b.HBONE.connectWait = true }},
+	{"WP-10", releases{{1, 31, 6, ""}, {1, 32, 1, ""}}, func(b *Behaviours) { b.HBONE.MarksAllTunnels = true }},
+	{"PANIC-2", earlyDecember2026, func(b *Behaviours) { b.HBONE.SkipsEmptyDNSClusters = true }},
+	{"WP-13", minor(28), func(b *Behaviours) { b.HBONE.ServiceSpans = true }},
+	{"WP-13", minor(30), func(b *Behaviours) { b.HBONE.ServiceSpans = false }},
+	{"WP-13", earlyDecember2026, func(b *Behaviours) { b.HBONE.ServiceSpans = true }},
+	{"GWA-55", earlyDecember2026, func(b *Behaviours) { b.GatewayAPI.PickerAuthority = true }},
+	{"GWA-30", earlyDecember2026, func(b *Behaviours) { b.GatewayAPI.SortedListenerSets = true }},
+	{"GW-1", earlyDecember2026, func(b *Behaviours) { b.ForbidsInternalAnnotation = true }},
+	{"SIZE-5", releases{{1, 31, 5, ""}, {1, 32, 1, ""}}, func(b *Behaviours) { b.MetadataCertificateCRL = true }},
+	{"SIZE-26", midDecember2026, func(b *Behaviours) { b.GatewayNameTable = true }},
+	{"LDS-10", midDecember2026, func(b *Behaviours) { b.ConsumerTCPRoutes = true }},
 }
+
+// Istio published these patch releases together, and they share most fixes.
+var (
+	earlyDecember2026 = releases{{1, 30, 9, ""}, {1, 31, 5, ""}, {1, 32, 1, ""}}
+	midDecember2026   = releases{{1, 30, 10, ""}, {1, 31, 6, ""}, {1, 32, 2, ""}}
+)
 
 // BehavioursOf tells what an istiod of version v does.
 func BehavioursOf(v Version) Behaviours {

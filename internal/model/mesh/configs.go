@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -23,11 +24,28 @@ func seen[S proto.Message](v *View, all []snapshot.Config[S], usable func(S) boo
 	var out []*snapshot.Config[S]
 	for i := range all {
 		if v.reads(&all[i].Meta) && usable(all[i].Spec) {
-			out = append(out, &snapshot.Config[S]{Meta: all[i].Meta, Spec: apifields.Known(v.Version, all[i].Spec)})
+			out = append(out, &snapshot.Config[S]{Meta: v.withoutInternalAnnotations(all[i].Meta), Spec: apifields.Known(v.Version, all[i].Spec)})
 		}
 	}
 	slices.SortStableFunc(out, func(a, b *snapshot.Config[S]) int { return byCreation(&a.Meta, &b.Meta) })
 	return out
+}
+
+// InternalAnnotations are reserved for the resources that istiod generates (Istio's UserForbiddenInternalAnnotations).
+var InternalAnnotations = []string{
+	"internal.istio.io/gateway-semantics", "internal.istio.io/service-account-name",
+	"internal.istio.io/parents", parentNamespaceAnnotation,
+}
+
+// withoutInternalAnnotations returns the metadata of a user's resource as istiod reads it.
+func (v *View) withoutInternalAnnotations(meta snapshot.Meta) snapshot.Meta {
+	for _, key := range InternalAnnotations {
+		if _, isSet := meta.Annotations[key]; isSet && v.Behaviours.ForbidsInternalAnnotation {
+			meta.Annotations = maps.Clone(meta.Annotations)
+			delete(meta.Annotations, key)
+		}
+	}
+	return meta
 }
 
 // notNil tells a spec that is there from an object without one.

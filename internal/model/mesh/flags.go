@@ -28,6 +28,7 @@ type Flags struct {
 	QUICListeners                bool   // PILOT_ENABLE_QUIC_LISTENERS
 	StrictGatewayMerging         bool   // PILOT_ENABLE_STRICT_GATEWAY_MERGING
 	RemoteJWKS                   string // PILOT_JWT_ENABLE_REMOTE_JWKS
+	BlockLoopbackJWKS            bool   // BLOCK_LOOPBACK_IN_JWKS_URIS
 	Ambient                      bool   // PILOT_ENABLE_AMBIENT
 	SendUnhealthyEndpoints       bool   // PILOT_SEND_UNHEALTHY_ENDPOINTS
 	AutoSendUnhealthyEndpoints   bool   // PILOT_AUTO_SEND_UNHEALTHY_ENDPOINTS

@@ -94,12 +94,6 @@ func (g *gaps) all(text string) {
 	g.add(result.Gap{Kind: result.Unmodelled, All: true, Text: text})
 }
 
-// The versions whose behaviour the tables of flags and behaviours tell.
-var (
-	oldest = Version{1, 24, 0, ""}
-	newest = Version{1, 32, 0, ""}
-)
-
 // everywhere are the kinds outside Istio's own whose reach is not the namespace
 // that they are in; those of the Gateway API are in snapshots of format 2 and less.
 var everywhere = []string{
@@ -176,16 +170,6 @@ func (v *View) istiodRef() result.Ref {
 	return v.Istiod.Ref()
 }
 
-// UnknownVersion says that the version of the view's istiod is older or newer than those whose behaviour is
-// known; empty: it is not.
-func (v *View) UnknownVersion() string {
-	if v.Version.Compare(oldest) >= 0 && !v.Version.AtLeast(newest.Major, newest.Minor+1, 0) {
-		return ""
-	}
-	return "Istio " + v.Version.String() + " is outside the supported range, " + oldest.String() + " to " + newest.String() +
-		". The analysis uses the nearest supported version instead"
-}
-
 // settingGaps notes what of a view's settings the model does not know.
 func (v *View) settingGaps(g *gaps) {
 	for _, name := range v.Flags.Unknown {
@@ -193,6 +177,9 @@ func (v *View) settingGaps(g *gaps) {
 	}
 	if text := v.UnknownVersion(); text != "" {
 		g.unmodelled(v.istiodRef(), text)
+	}
+	for _, version := range v.NewerPatches() {
+		g.add(result.Gap{Kind: result.Assumed, Object: v.istiodRef(), All: true, Counted: true, Text: NewerPatchText(version)})
 	}
 	if v.Istiod != nil && v.VersionAssumed {
 		g.add(result.Gap{Kind: result.Assumed, Object: v.Istiod.Ref(), All: true,
@@ -213,6 +200,11 @@ func (v *View) settingGaps(g *gaps) {
 		g.add(result.Gap{Kind: result.Unmodelled, Proxies: names,
 			Text: "ISTIO_META_ENABLE_SELF_DISCOVERY is enabled, but the predicted configuration omits the local_cluster endpoints that this " +
 				"setting adds"})
+	}
+	if names := v.proxyNames((*Proxy).waitsForConnect); len(names) > 0 {
+		g.add(result.Gap{Kind: result.Unmodelled, Proxies: names,
+			Text: "ISTIO_META_ENABLE_HBONE_CONNECT_WAIT is enabled, but the predicted clusters omit the transport socket and " +
+				"connection pool that this setting adds"})
 	}
 	v.panicGaps(g)
 	if n := v.unallocated(); n > 0 {

@@ -16,7 +16,7 @@ type HBONEBehaviors struct {
 	SourceAddressState      bool // AMB-13: ipBlocks match the tunnel's client; before, they never matched inside a tunnel
 	CustomPolicyState       bool // AMB-13: a sidecar's CUSTOM policies also match the tunnel's client
 	SidecarIdentityHeader   bool // AMB-13: sidecars add the tunnel's client to x-forwarded-client-cert
-	DoubleHBONE             bool // WP-7: waypoints have the resources for nested tunnels, even on a single network
+	DoubleHBONE             bool // WP-7: waypoints have the resources for nested tunnels
 	SkipTrustDomain         bool // WP-7: PILOT_SKIP_VALIDATE_TRUST_DOMAIN also turns off the check of the namespace
 	ClientProtocol          bool // WP-8: on a port without a declared protocol, waypoints keep the client's HTTP version
 	HostMetadata            bool // WP-8: the endpoint's Istio metadata is passed to the tunnel
@@ -39,6 +39,13 @@ type HBONEBehaviors struct {
 	ServiceTelemetry        bool // WP-13: the Telemetry resources of a service's namespace apply
 
 	OwnTelemetry bool // WP-13: those that target the waypoint also apply to the services of other namespaces
+
+	Keepalive                bool // AMB-10: tunnels send HTTP/2 pings
+	MarksAllTunnels          bool // WP-10: the endpoints of inbound-vip clusters also have the metadata tunnel: http
+	SkipsEmptyDNSClusters    bool // PANIC-2: a waypoint omits a DNS cluster without endpoints; before, istiod panicked
+	ServiceSpans             bool // WP-13: OpenTelemetry and Datadog spans have the service's host name, not the waypoint's name
+	nestingNeedsMultiNetwork bool // WP-7: DoubleHBONE requires AMBIENT_ENABLE_MULTI_NETWORK
+	connectWait              bool // AMB-10: ISTIO_META_ENABLE_HBONE_CONNECT_WAIT exists
 }
 
 const (
@@ -68,8 +75,19 @@ func (p *Proxy) HasDoubleHBONE() bool {
 		flags := &p.View.Flags
 		return p.View.SharesGlobalServices() && flags.IngressMultiNetwork && flags.SendHBONE && !p.Metadata.IsTrue("DISABLE_HBONE_SEND")
 	}
-	return p.Kind == WaypointProxy && p.View.Behaviours.HBONE.DoubleHBONE && p.View.Flags.WaypointMultiNetwork &&
+	behaviors := &p.View.Behaviours.HBONE
+	isEnabled := behaviors.DoubleHBONE && (p.View.Flags.AmbientMultiNetwork || !behaviors.nestingNeedsMultiNetwork)
+	return p.Kind == WaypointProxy && isEnabled && p.View.Flags.WaypointMultiNetwork &&
 		p.Labels.Get(managedGatewayLabel) == waypointController
+}
+
+// waitsForConnect reports whether a proxy opts in to waiting for the response to CONNECT (Istio's HBONEConnectWaitEnabled).
+func (p *Proxy) waitsForConnect() bool {
+	if !p.View.Behaviours.HBONE.connectWait || !p.Metadata.IsTrue("ENABLE_HBONE_CONNECT_WAIT") {
+		return false
+	}
+	opensTunnels := (p.Kind == WaypointProxy || p.View.Flags.SendHBONE) && !p.Metadata.IsTrue("DISABLE_HBONE_SEND")
+	return opensTunnels && !p.IsAmbientGateway() && (!p.View.Flags.AmbientMultiNetwork || p.HasDoubleHBONE())
 }
 
 // IsIngress reports whether istiod recognizes a gateway as an ingress by its labels (AMC-9).

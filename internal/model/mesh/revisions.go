@@ -200,7 +200,7 @@ func istiodVersion(snap *snapshot.Snapshot, istiod *snapshot.Istiod) (v Version,
 			return v, true, isPatchAssumed
 		}
 	}
-	v, _ = ParseVersion(snapshot.DefaultVersion)
+	v, _ = ParseVersion(cmp.Or(snap.Overrides.DefaultVersion, snapshot.DefaultVersion))
 	return v, true, false
 }
 

@@ -10,9 +10,9 @@ func TestParseVersion(t *testing.T) {
 	for text, want := range map[string]string{
 		"1.31.0":                "1.31.0",
 		"v1.28":                 "1.28.8", // the last patch release that changes a behavior
-		"1.30-distroless":       "1.30.8",
+		"1.30-distroless":       "1.30.10",
 		"1.30.0":                "1.30.0",
-		"1.32":                  "1.32.0",
+		"1.32":                  "1.32.2",
 		"1.24.6-distroless":     "1.24.6",
 		"1.31.0-rc.0":           "1.31.0-rc.0",
 		"1.30.3-debug-rc.1":     "1.30.3-rc.1",

@@ -96,8 +96,12 @@ func (s *Scoper) scopeOf(p *mesh.Proxy) *Scope {
 	case p.Kind == mesh.RouterProxy && s.view.Flags.FilterGatewayClusterConfig:
 		made.Services = s.filterForGateway(p, gateways, in.services)
 	}
+	namesAllVisible := p.Kind == mesh.RouterProxy && p.AnswersDNS() && s.view.Behaviours.GatewayNameTable
+	if namesAllVisible {
+		made.Named = []*EgressListener{{Services: s.importsOf(fromVisible, nil, p.Namespace).listed}}
+	}
 	made.OrderDependent = !s.explains && from != other &&
-		(p.AnswersDNS() || !sameServices(in.services, s.importsOf(other, cfg, p.Namespace).services))
+		(p.AnswersDNS() && !namesAllVisible || !sameServices(in.services, s.importsOf(other, cfg, p.Namespace).services))
 	if made.OrderDependent {
 		s.orderDependent[p.Namespace] = true
 	}

@@ -24,6 +24,7 @@ type Scope struct {
 	Egress []*EgressListener
 	// Named are the egress listeners whose services the agent's DNS server is
 	// told of: Egress, and those of the sidecars' scope on a router that is given it (TRAP-3).
+	// With mesh.Behaviours.GatewayNameTable, a router has one with all visible services.
 	Named []*EgressListener
 	// Services is the scope-wide set that clusters are made of, one for each
 	// host name, in istiod's order (SC-20 for sidecars; VIS-2 for routers,

@@ -92,6 +92,12 @@ func gatewayAPIRoute(vs *mesh.VirtualService) bool {
 	return vs.Annotations[routeSemanticsAnnotation] == "gateway"
 }
 
+// IgnoresConsumerTCPRoute reports whether a TCPRoute or TLSRoute for a Service is meant only for the clients in another namespace
+// (LDS-10; Istio's getConfigsForHost).
+func (s *Scope) IgnoresConsumerTCPRoute(vs *mesh.VirtualService, svc *mesh.Service) bool {
+	return s.View.Behaviours.ConsumerTCPRoutes && gatewayAPIRoute(vs) && vs.Namespace != svc.Namespace && vs.Namespace != s.Namespace
+}
+
 // ownFirst names the parts of istiod's order that begin with the Gateway API routes of the proxy's own namespace.
 type ownFirst int
 

@@ -242,3 +242,8 @@ func (s *Snapshot) ofOneNamespace() bool {
 	}
 	return true
 }
+
+// IsAssumedZtunnel reports whether a pod stands for a ztunnel that the input lacks. It shows nothing about the rest of its namespace.
+func (p *Pod) IsAssumedZtunnel() bool {
+	return p.Assumed && p.Source.File == "" && p.Proxy != nil && slices.Contains(p.Proxy.Args, result.Ztunnel)
+}

@@ -188,7 +188,7 @@ type Remote struct {
 }
 
 // DefaultVersion is the Istio version that is assumed where nothing tells istiod's.
-const DefaultVersion = "1.32.0"
+const DefaultVersion = "1.32.2"
 
 // Unmodelled is an object of a kind that istiod reads and the model does not.
 type Unmodelled struct {
@@ -206,6 +206,9 @@ type Overrides struct {
 	Env            map[string]string // istiod flags set on top of those found
 	Revision       string            // audit only this istiod's proxies; empty: all
 	KeySetBytes    int               // length of a key set that istiod fetches from a jwksUri; 0: that of its placeholder
+
+	// DefaultVersion replaces the constant for a snapshot file that was saved with an earlier default. The file does not have it.
+	DefaultVersion string `json:"-"`
 }
 
 // On returns o on top of below: what o says counts, variable by variable.
@@ -213,6 +216,7 @@ func (o Overrides) On(below Overrides) Overrides {
 	out := Overrides{
 		IstioVersion: cmp.Or(o.IstioVersion, below.IstioVersion), MeshConfigYAML: cmp.Or(o.MeshConfigYAML, below.MeshConfigYAML),
 		MeshConfigFrom: o.MeshConfigFrom, Env: maps.Clone(below.Env), Revision: cmp.Or(o.Revision, below.Revision), KeySetBytes: cmp.Or(o.KeySetBytes, below.KeySetBytes),
+		DefaultVersion: cmp.Or(o.DefaultVersion, below.DefaultVersion),
 	}
 	if o.MeshConfigYAML == "" {
 		out.MeshConfigFrom = below.MeshConfigFrom

@@ -37,6 +37,26 @@ func (n *Network) KeyFetches() (list []SystemRequest) {
 	return list
 }
 
+// BlockedLoopbackFetches returns the key URLs on a loopback address, which istiod refuses to read (BLOCK_LOOPBACK_IN_JWKS_URIS).
+// The results have no Request.
+func (n *Network) BlockedLoopbackFetches() (list []SystemRequest) {
+	for _, view := range n.Mesh.Views {
+		if !view.Flags.BlockLoopbackJWKS {
+			continue
+		}
+		for _, policy := range appliedAuthentications(view) {
+			for i, rule := range policy.Spec.GetJwtRules() {
+				address, field := keyAddress(view, rule)
+				u, err := url.Parse(address)
+				if err == nil && (u.Hostname() == "localhost" || literalAddress(u.Hostname()).IsLoopback()) {
+					list = append(list, SystemRequest{Object: policy.Ref(), Field: fmt.Sprintf("spec.jwtRules[%d].%s", i, field)})
+				}
+			}
+		}
+	}
+	return list
+}
+
 // appliedAuthentications omits the resources that select no proxy, because istiod fetches keys only while it builds a listener.
 func appliedAuthentications(view *mesh.View) (applied []*snapshot.Config[*security.RequestAuthentication]) {
 	if view.Policies == nil || len(view.Policies.RequestAuthentications) == 0 {

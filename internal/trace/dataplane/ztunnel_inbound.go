@@ -144,6 +144,9 @@ func (n *Network) policySet(pod *Pod) *policySet {
 
 func (s *policySet) add(view *mesh.View, policy *wds.Authorization) {
 	s.policies, s.digest = append(s.policies, policy), s.digest+maphash.Bytes(seed, policy.Marshal())
+	if policy.MatchesEmpty && len(policy.HTTPFields) > 0 { // ztunnel's version decides this, so the message does not show it
+		s.digest += maphash.String(seed, policy.ResourceName())
+	}
 	for m := range policy.Entries {
 		for _, name := range slices.Concat(m.Principals, m.NotPrincipals) {
 			s.addCondition(&wds.Match{Principals: []wds.StringMatch{name}}, examplePrincipal(view, name)).Exact = name.Type == wds.Exact

@@ -41,7 +41,7 @@ func (e *endpointSource) throughNestedTunnel(ep *endpointv3.LbEndpoint, gateway 
 	target := textFields("hbone_target_address", e.service.Host+":"+strconv.Itoa(e.port.Number))
 	metadata["istio"].Fields["double_hbone"] = structpb.NewStructValue(target)
 	delete(metadata, "envoy.transport_socket_match")
-	if !e.inboundVIP {
+	if e.marksTunnels() {
 		metadata["envoy.transport_socket_match"] = textFields("tunnel", "http")
 	}
 }

@@ -222,6 +222,11 @@ func (cb *clusterBuilder) originatingCluster(name string, peerPrefixes ...string
 	c.useHTTP2()
 	http2 := c.http.GetExplicitHttpConfig().GetHttp2ProtocolOptions()
 	http2.AllowConnect = true
+	if cb.View.Behaviours.HBONE.Keepalive {
+		http2.ConnectionKeepalive = &corev3.KeepaliveSettings{
+			Interval: durationpb.New(10 * time.Second), Timeout: durationpb.New(20 * time.Second),
+		}
+	}
 	if size := cb.View.Flags.HBONEStreamWindow; size > 0 {
 		http2.InitialStreamWindowSize = wrapperspb.UInt32(size)
 	}

@@ -77,6 +77,11 @@ func (b *Builder) allAcceptHBONE(svc *mesh.Service, port mesh.Port) bool {
 	})
 }
 
+// marksTunnels reports whether the cluster's HBONE endpoints have the metadata tunnel: http.
+func (e *endpointSource) marksTunnels() bool {
+	return !e.inboundVIP || e.View.Behaviours.HBONE.MarksAllTunnels
+}
+
 // throughTunnel addresses an endpoint through the internal listener connect_originate.
 func (e *endpointSource) throughTunnel(ep *endpointv3.LbEndpoint, row *mesh.Endpoint) {
 	peer := envoy.HostPort(row.Address, row.Port)
@@ -96,7 +101,7 @@ func (e *endpointSource) throughTunnel(ep *endpointv3.LbEndpoint, row *mesh.Endp
 	}
 	own := maps.Clone(ep.Metadata.FilterMetadata) // the original is shared
 	own[originalDstMetadata] = destination
-	if !e.inboundVIP {
+	if e.marksTunnels() {
 		own["envoy.transport_socket_match"] = textFields("tunnel", "http")
 	}
 	ep.Metadata = &corev3.Metadata{FilterMetadata: own}

@@ -32,10 +32,10 @@ func (e *endpointSource) pathTo(
 }
 
 // needsTunnel reports whether an endpoint in another network can be reached only with HBONE.
-// istiod does not recognize the tunnels of an east-west gateway's own clusters.
+// istiod recognizes a tunnel by its metadata.
 func (e *endpointSource) needsTunnel(row *mesh.Endpoint) bool {
 	isWaypoint := e.proxy.Kind == mesh.WaypointProxy && !e.proxy.IsAmbientGateway()
-	return isWaypoint || e.tunnels(row) && !e.inboundVIP
+	return isWaypoint || e.tunnels(row) && e.marksTunnels()
 }
 
 // pathByProxy is pathTo before Istio 1.32, in which a proxy uses the same protocol for all endpoints in other networks.

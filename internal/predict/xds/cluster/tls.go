@@ -80,7 +80,11 @@ func (cb *clusterBuilder) tlsSettings(o *policyOptions) (_ *networking.ClientTLS
 			if cb.View.Flags.PreferDestinationRuleTLS && o.service.External {
 				return tls, false
 			}
-			return certs.settings(tls.GetSubjectAltNames(), tls.GetSni(), tls), false
+			settings := certs.settings(tls.GetSubjectAltNames(), tls.GetSni(), tls)
+			if cb.View.Behaviours.MetadataCertificateCRL {
+				settings.CaCrl = tls.GetCaCrl()
+			}
+			return settings, false
 		case tls.GetMode() != networking.ClientTLSSettings_ISTIO_MUTUAL:
 			return tls, false
 		}

@@ -97,9 +97,11 @@ func (cb *clusterBuilder) waypointBase(name string, svc *mesh.Service, port mesh
 	if svc.Resolution == mesh.DynamicDNS && cb.View.Behaviours.HBONE.DynamicDNS {
 		c = cb.dynamicForwardCluster(name, svc, port)
 	} else if c = cb.base(name, cb.discoveryType(svc), endpoints, inbound, port, svc, nil, ""); c == nil {
-		cb.AddGap(result.Gap{Kind: result.Unmodelled, Object: svc.Ref, All: true, Text: svc.Host +
-			" uses DNS resolution and has no endpoints, which makes istiod panic when the service's waypoint connects. " +
-			"mesh-audit cannot predict the resulting configuration"})
+		if !cb.View.Behaviours.HBONE.SkipsEmptyDNSClusters {
+			cb.AddGap(result.Gap{Kind: result.Unmodelled, Object: svc.Ref, All: true, Text: svc.Host +
+				" uses DNS resolution and has no endpoints, which makes istiod panic when the service's waypoint connects. " +
+				"mesh-audit cannot predict the resulting configuration"})
+		}
 		return nil
 	}
 	if cb.racesFirstConnect(svc) {

@@ -14,6 +14,7 @@ import (
 	security "istio.io/api/security/v1beta1"
 
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/model/trustdomain"
 	"github.com/mesh-audit/mesh-audit/internal/predict/envoy"
 	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
 	"github.com/mesh-audit/mesh-audit/internal/resource/labelindex"
@@ -105,7 +106,7 @@ var rbacActions = []struct {
 
 func (b *Builder) rbacBuilder(tunneled bool) *rbacBuilder {
 	return &rbacBuilder{
-		trustDomains: append([]string{b.View.Config.GetTrustDomain()}, b.View.Config.GetTrustDomainAliases()...),
+		trustDomains: trustdomain.Of(b.View.Config),
 		ignoreCase:   caseInsensitive{methods: b.View.Behaviours.AuthzMethodsIgnoreCase, hosts: b.View.Behaviours.AuthzIgnoresCase},
 		tunneled:     tunneled,
 		addressState: tunneled && b.View.Behaviours.HBONE.SourceAddressState,

@@ -6,12 +6,14 @@ import (
 
 	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
 	security "istio.io/api/security/v1beta1"
+
+	"github.com/mesh-audit/mesh-audit/internal/model/trustdomain"
 )
 
 // rbacBuilder turns AuthorizationPolicy rules into Envoy's (Istio
 // pilot/pkg/security/authz/model).
 type rbacBuilder struct {
-	trustDomains []string // the mesh's own, then its aliases
+	trustDomains trustdomain.Bundle
 	ignoreCase   caseInsensitive
 	tunneled     bool // the filters are for connections inside an HBONE tunnel
 	addressState bool // and read the source address from filter state
@@ -215,66 +217,10 @@ func (r *rbacBuilder) migrate(and conditions) conditions {
 	for i := range out {
 		switch c := &out[i]; c.key {
 		case attrSourcePrincipal:
-			c.values, c.notValues = r.expandPrincipals(c.values), r.expandPrincipals(c.notValues)
+			c.values, c.notValues = r.trustDomains.ExpandPrincipals(c.values), r.trustDomains.ExpandPrincipals(c.notValues)
 		case attrSourceTrustDomain:
-			c.values, c.notValues = r.expandTrustDomains(c.values), r.expandTrustDomains(c.notValues)
+			c.values, c.notValues = r.trustDomains.ExpandDomains(c.values), r.trustDomains.ExpandDomains(c.notValues)
 		}
 	}
 	return out
-}
-
-func (r *rbacBuilder) expandPrincipals(principals []string) []string {
-	var out []string
-	for _, principal := range principals {
-		parts := strings.Split(principal, "/")
-		if len(parts) != 5 || parts[0] == "*" || !looseMatch(parts[0], r.trustDomains) && parts[0] != "cluster.local" {
-			out = append(out, principal)
-			continue
-		}
-		var own []string
-		for _, domain := range r.trustDomains {
-			expanded := principal
-			if !suffixMatches(domain, parts[0]) {
-				expanded = domain + "/" + strings.Join(parts[1:], "/")
-			}
-			if !slices.Contains(own, expanded) {
-				own = append(own, expanded)
-			}
-		}
-		out = append(out, own...)
-	}
-	return out
-}
-
-func (r *rbacBuilder) expandTrustDomains(domains []string) []string {
-	var out []string
-	for _, domain := range domains {
-		add := []string{domain}
-		if slices.Contains(r.trustDomains, domain) {
-			add = r.trustDomains
-		}
-		for _, d := range add {
-			if !slices.Contains(out, d) {
-				out = append(out, d)
-			}
-		}
-	}
-	return out
-}
-
-// looseMatch tests a against patterns, either side with a leading or trailing "*".
-func looseMatch(a string, list []string) bool {
-	return slices.ContainsFunc(list, func(s string) bool {
-		return a == s || s == "*" || prefixMatches(a, s) || prefixMatches(s, a) || suffixMatches(a, s) || suffixMatches(s, a)
-	})
-}
-
-func prefixMatches(a, pattern string) bool {
-	prefix, ok := strings.CutSuffix(pattern, "*")
-	return ok && strings.HasPrefix(a, prefix)
-}
-
-func suffixMatches(a, pattern string) bool {
-	suffix, ok := strings.CutPrefix(pattern, "*")
-	return ok && strings.HasSuffix(a, suffix)
 }

@@ -63,7 +63,7 @@ func (b *Builder) lookUpTelemetry(p *mesh.Proxy, class Class, look *Lookups) {
 		logging = b.cachedLogTelemetries(applied)
 	}
 	b.lookUpLogs(logging, class, look)
-	look.tracing, look.requestID = b.tracing(p, class, applied)
+	look.tracing, look.requestID = b.tracing(p, class, applied, look.service)
 	look.httpStats, look.TCPStats = b.statsFilters(p, applied, class)
 }
 

@@ -30,7 +30,8 @@ type tracingSpec struct {
 
 // tracing builds a connection manager's tracing (nil: off) and request id
 // extension (SIZE-15; Istio pilot/pkg/networking/core/tracing.go).
-func (b *Builder) tracing(p *mesh.Proxy, class Class, applied []*telemetry.Telemetry) (*hcmv3.HttpConnectionManager_Tracing, *hcmv3.RequestIDExtension) {
+func (b *Builder) tracing(p *mesh.Proxy, class Class, applied []*telemetry.Telemetry, svc *mesh.Service,
+) (*hcmv3.HttpConnectionManager_Tracing, *hcmv3.RequestIDExtension) {
 	spec := b.tracingSpec(applied, class)
 	set := p.Config.GetTracing()
 	if spec == nil {
@@ -49,7 +50,11 @@ func (b *Builder) tracing(p *mesh.Proxy, class Class, applied []*telemetry.Telem
 	if spec.disabled || spec.provider == nil {
 		return nil, requestIDExtension(true)
 	}
-	t, sampler, ok := b.providerTracing(p, spec.provider)
+	serviceName := p.ServiceCluster()
+	if svc != nil && b.View.Behaviours.HBONE.ServiceSpans { // only a waypoint has lookups for a service
+		serviceName = svc.Host
+	}
+	t, sampler, ok := b.providerTracing(p, spec.provider, serviceName)
 	if !ok {
 		return nil, requestIDExtension(true)
 	}

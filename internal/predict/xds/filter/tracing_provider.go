@@ -20,7 +20,8 @@ import (
 // providerTracing is the tracing of an extension provider, and whether a
 // sampler of its own decides; false: istiod cannot configure it (Istio
 // tracing.go configureFromProviderConfig).
-func (b *Builder) providerTracing(p *mesh.Proxy, provider *meshconfig.MeshConfig_ExtensionProvider) (t *hcmv3.HttpConnectionManager_Tracing, sampler, ok bool) {
+func (b *Builder) providerTracing(p *mesh.Proxy, provider *meshconfig.MeshConfig_ExtensionProvider, serviceName string,
+) (t *hcmv3.HttpConnectionManager_Tracing, sampler, ok bool) {
 	var name string
 	var config proto.Message
 	var maxTag uint32
@@ -34,7 +35,7 @@ func (b *Builder) providerTracing(p *mesh.Proxy, provider *meshconfig.MeshConfig
 	case *meshconfig.MeshConfig_ExtensionProvider_Datadog:
 		name, maxTag = "envoy.tracers.datadog", set.Datadog.GetMaxTagLength()
 		if host, cluster, found := b.providerCluster(set.Datadog.GetService(), set.Datadog.GetPort()); found {
-			config = &tracev3.DatadogConfig{CollectorCluster: cluster, ServiceName: p.ServiceCluster(), CollectorHostname: host}
+			config = &tracev3.DatadogConfig{CollectorCluster: cluster, ServiceName: serviceName, CollectorHostname: host}
 		}
 	case *meshconfig.MeshConfig_ExtensionProvider_Skywalking:
 		name, spawn = "envoy.tracers.skywalking", true
@@ -43,7 +44,7 @@ func (b *Builder) providerTracing(p *mesh.Proxy, provider *meshconfig.MeshConfig
 		}
 	case *meshconfig.MeshConfig_ExtensionProvider_Opentelemetry:
 		name, maxTag = "envoy.tracers.opentelemetry", set.Opentelemetry.GetMaxTagLength()
-		if otel, own := b.openTelemetryConfig(p, set.Opentelemetry); otel != nil {
+		if otel, own := b.openTelemetryConfig(p, set.Opentelemetry, serviceName); otel != nil {
 			config, sampler = otel, own
 		}
 	}
@@ -112,12 +113,14 @@ func (b *Builder) zipkinConfig(p *mesh.Proxy, set *meshconfig.MeshConfig_Extensi
 
 // openTelemetryConfig also reports that the provider has a sampler; nil: the
 // service or an address is not found.
-func (b *Builder) openTelemetryConfig(p *mesh.Proxy, set *meshconfig.MeshConfig_ExtensionProvider_OpenTelemetryTracingProvider) (*tracev3.OpenTelemetryConfig, bool) {
+func (b *Builder) openTelemetryConfig(p *mesh.Proxy, set *meshconfig.MeshConfig_ExtensionProvider_OpenTelemetryTracingProvider,
+	serviceName string,
+) (*tracev3.OpenTelemetryConfig, bool) {
 	host, cluster, found := b.providerCluster(set.GetService(), set.GetPort())
 	if !found {
 		return nil, false
 	}
-	config := &tracev3.OpenTelemetryConfig{ServiceName: p.ServiceCluster()}
+	config := &tracev3.OpenTelemetryConfig{ServiceName: serviceName}
 	conventions := set.GetServiceAttributeEnrichment() == meshconfig.MeshConfig_ExtensionProvider_OTEL_SEMANTIC_CONVENTIONS
 	if conventions {
 		config.ServiceName = p.OpenTelemetryName()

@@ -44,10 +44,14 @@ func grpcCluster(name string) *corev3.GrpcService_EnvoyGrpc_ {
 }
 
 // RouteOverride makes Filter stream requests and responses to a pool's picker (Istio pilot/pkg/networking/core/route/route.go).
-func RouteOverride(pool *gatewayapi.Pool) *anypb.Any {
+func RouteOverride(pool *gatewayapi.Pool, behaviors *gatewayapi.Behaviours) *anypb.Any {
 	const send, stream = extprocv3.ProcessingMode_SEND, extprocv3.ProcessingMode_FULL_DUPLEX_STREAMED
+	picker := grpcCluster(envoy.OutboundCluster(pool.PickerPort, "", pool.PickerHost))
+	if behaviors.PickerAuthority {
+		picker.EnvoyGrpc.Authority = pool.PickerHost
+	}
 	return envoy.ToAny(&extprocv3.ExtProcPerRoute{Override: &extprocv3.ExtProcPerRoute_Overrides{Overrides: &extprocv3.ExtProcOverrides{
-		GrpcService:      &corev3.GrpcService{TargetSpecifier: grpcCluster(envoy.OutboundCluster(pool.PickerPort, "", pool.PickerHost))},
+		GrpcService:      &corev3.GrpcService{TargetSpecifier: picker},
 		FailureModeAllow: wrapperspb.Bool(pool.FailsOpen),
 		ProcessingMode: &extprocv3.ProcessingMode{
 			RequestHeaderMode: send, RequestBodyMode: stream, RequestTrailerMode: send,

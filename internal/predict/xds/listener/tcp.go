@@ -21,7 +21,8 @@ import (
 func (o *outboundBuilder) tcpChains(a addition) []*chain {
 	var applying []*mesh.VirtualService
 	for _, vs := range a.virtualServices {
-		if slices.ContainsFunc(vs.Spec.GetHosts(), func(h string) bool { return hostname.Overlap(h, a.service.Host) }) {
+		hasHost := slices.ContainsFunc(vs.Spec.GetHosts(), func(h string) bool { return hostname.Overlap(h, a.service.Host) })
+		if hasHost && !o.s.IgnoresConsumerTCPRoute(vs, a.service.Service) {
 			applying = append(applying, vs)
 		}
 	}

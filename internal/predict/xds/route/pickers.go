@@ -21,35 +21,35 @@ func (b *Builder) setPickers(routes []*routev3.Route, in *networking.HTTPRoute, 
 	for _, route := range routes {
 		switch {
 		case b.View.Behaviours.GatewayAPI.BackendPickers:
-			setBackendPickers(route, origin.Pools)
+			b.setBackendPickers(route, origin.Pools)
 		case in.GetFault() == nil && in.GetCorsPolicy() == nil: // istiod overwrites the picker with these filters
-			setRoutePicker(route, last)
+			b.setRoutePicker(route, last)
 		}
 	}
 }
 
 // setBackendPickers names each pool's picker wherever the route names the pool's cluster.
-func setBackendPickers(route *routev3.Route, pools []gatewayapi.Pool) {
+func (b *Builder) setBackendPickers(route *routev3.Route, pools []gatewayapi.Pool) {
 	action := route.GetRoute()
 	only := poolOfCluster(pools, action.GetCluster())
 	if only != nil {
-		setRoutePicker(route, only)
+		b.setRoutePicker(route, only)
 	}
 	for _, weighted := range action.GetWeightedClusters().GetClusters() {
 		config := inference.Disabled
 		pool := poolOfCluster(pools, weighted.GetName())
 		if pool != nil {
-			config = inference.RouteOverride(pool)
+			config = inference.RouteOverride(pool, &b.View.Behaviours.GatewayAPI)
 		}
 		weighted.TypedPerFilterConfig = map[string]*anypb.Any{inference.FilterName: config}
 	}
 }
 
-func setRoutePicker(route *routev3.Route, pool *gatewayapi.Pool) {
+func (b *Builder) setRoutePicker(route *routev3.Route, pool *gatewayapi.Pool) {
 	if route.TypedPerFilterConfig == nil {
 		route.TypedPerFilterConfig = map[string]*anypb.Any{}
 	}
-	route.TypedPerFilterConfig[inference.FilterName] = inference.RouteOverride(pool)
+	route.TypedPerFilterConfig[inference.FilterName] = inference.RouteOverride(pool, &b.View.Behaviours.GatewayAPI)
 }
 
 // poolOfCluster returns nil unless the cluster is that of a pool with a known picker.

@@ -2,7 +2,6 @@ package wds
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	security "istio.io/api/security/v1beta1"
@@ -13,6 +12,7 @@ import (
 
 // addAuthorizationPolicies converts the ALLOW and DENY policies without targetRefs (ZT-5).
 func (b *builder) addAuthorizationPolicies() {
+	converter, matchesEmpty := converterOf(b.view), b.view.ZtunnelMatchesEmptyDeny()
 	for _, policy := range b.view.Policies.AuthorizationPolicies {
 		spec := policy.Spec
 		dryRun := policy.IsDryRun()
@@ -22,11 +22,14 @@ func (b *builder) addAuthorizationPolicies() {
 			continue
 		}
 		a := &Authorization{Name: policy.Name, Namespace: policy.Namespace, Deny: deny, DryRun: dryRun, Source: &policy.Meta}
+		a.MatchesEmpty = deny && matchesEmpty
 		for i, rule := range spec.GetRules() {
-			a.addRule(i, rule)
+			converter.addRule(a, i, rule)
 		}
+		// Before EmptySelectors, an empty selector applies to no ambient workload, unlike with sidecars.
+		selectsNothing := spec.GetSelector() != nil && !b.view.Behaviours.Ambient.EmptySelectors
 		switch {
-		case spec.GetSelector() != nil: // an empty selector applies to no ambient workload, unlike with sidecars
+		case len(spec.GetSelector().GetMatchLabels()) > 0 || selectsNothing:
 			a.Scope = WorkloadSelector
 			b.selectingPolicies.add(a.Namespace, spec.GetSelector().GetMatchLabels(), a.ResourceName())
 			if len(spec.GetSelector().GetMatchLabels()) > 0 {
@@ -52,114 +55,6 @@ func (b *builder) selectorPolicyNames(workload *snapshot.Meta) []string {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
-}
-
-// addRule omits an ALLOW rule that has an HTTP field, and removes the HTTP fields from a DENY rule.
-func (a *Authorization) addRule(index int, rule *security.Rule) {
-	var to, from Rules
-	for _, entry := range rule.GetTo() {
-		op := entry.GetOperation()
-		to = append(to, Match{DestinationPorts: parsePorts(op.GetPorts()), NotDestinationPorts: parsePorts(op.GetNotPorts())})
-	}
-	for _, entry := range rule.GetFrom() {
-		s := entry.GetSource()
-		from = append(from, Match{
-			SourceIPs: parsePrefixes(s.GetIpBlocks()), NotSourceIPs: parsePrefixes(s.GetNotIpBlocks()),
-			Namespaces: parsePatterns(s.GetNamespaces()), NotNamespaces: parsePatterns(s.GetNotNamespaces()),
-			Principals: parsePatterns(s.GetPrincipals()), NotPrincipals: parsePatterns(s.GetNotPrincipals()),
-			ServiceAccounts: a.parseAccounts(s.GetServiceAccounts()), NotServiceAccounts: a.parseAccounts(s.GetNotServiceAccounts()),
-		})
-	}
-	group := slices.DeleteFunc(Group{to, from}, func(r Rules) bool { return len(r) == 0 })
-	unsupported := httpFields(rule)
-	for _, condition := range rule.GetWhen() {
-		match, supported := convertCondition(condition)
-		if !supported {
-			unsupported = append(unsupported, condition.GetKey())
-		}
-		group = append(group, Rules{match})
-	}
-	slices.Sort(unsupported)
-	for _, name := range slices.Compact(unsupported) {
-		a.HTTPFields = append(a.HTTPFields, HTTPField{index, name})
-	}
-	if a.Deny || len(unsupported) == 0 {
-		a.Groups, a.RuleIndexes = append(a.Groups, group), append(a.RuleIndexes, index)
-	}
-}
-
-func httpFields(rule *security.Rule) (names []string) {
-	note := func(name string, values, notValues []string) {
-		if len(values) > 0 {
-			names = append(names, name)
-		}
-		if len(notValues) > 0 {
-			names = append(names, "not"+strings.ToUpper(name[:1])+name[1:])
-		}
-	}
-	for _, entry := range rule.GetTo() {
-		op := entry.GetOperation()
-		note("hosts", op.GetHosts(), op.GetNotHosts())
-		note("methods", op.GetMethods(), op.GetNotMethods())
-		note("paths", op.GetPaths(), op.GetNotPaths())
-	}
-	for _, entry := range rule.GetFrom() {
-		s := entry.GetSource()
-		note("remoteIpBlocks", s.GetRemoteIpBlocks(), s.GetNotRemoteIpBlocks())
-		note("requestPrincipals", s.GetRequestPrincipals(), s.GetNotRequestPrincipals())
-	}
-	return names
-}
-
-func convertCondition(c *security.Condition) (match Match, supported bool) {
-	switch values, not := c.GetValues(), c.GetNotValues(); c.GetKey() {
-	case "source.namespace":
-		return Match{Namespaces: parsePatterns(values), NotNamespaces: parsePatterns(not)}, true
-	case "source.principal":
-		return Match{Principals: parsePatterns(values), NotPrincipals: parsePatterns(not)}, true
-	case "source.ip":
-		return Match{SourceIPs: parsePrefixes(values), NotSourceIPs: parsePrefixes(not)}, true
-	case "destination.ip":
-		return Match{DestinationIPs: parsePrefixes(values), NotDestinationIPs: parsePrefixes(not)}, true
-	case "destination.port":
-		return Match{DestinationPorts: parsePorts(values), NotDestinationPorts: parsePorts(not)}, true
-	}
-	return Match{}, false
-}
-
-func parsePatterns(values []string) (out []StringMatch) {
-	for _, value := range values {
-		match := StringMatch{Exact, value}
-		if value == "*" {
-			match = StringMatch{Type: Presence}
-		} else if suffix, ok := strings.CutPrefix(value, "*"); ok {
-			match = StringMatch{Suffix, suffix}
-		} else if prefix, ok := strings.CutSuffix(value, "*"); ok {
-			match = StringMatch{Prefix, prefix}
-		}
-		out = append(out, match)
-	}
-	return out
-}
-
-func parsePorts(values []string) (out []uint32) {
-	for _, value := range values {
-		if port, err := strconv.ParseUint(value, 10, 16); err == nil {
-			out = append(out, uint32(port))
-		}
-	}
-	return out
-}
-
-func (a *Authorization) parseAccounts(values []string) (out []ServiceAccountMatch) {
-	for _, value := range values {
-		namespace, account, qualified := strings.Cut(value, "/")
-		if !qualified {
-			namespace, account = a.Namespace, value
-		}
-		out = append(out, ServiceAccountMatch{namespace, account})
-	}
-	return out
 }
 
 // waypointPolicy returns the policy that PILOT_AUTO_ALLOW_WAYPOINT_POLICY creates for a waypoint, or nil.
@@ -200,11 +95,4 @@ func (b *builder) waypointPolicyNames(t *Template) (names []string) {
 	}
 	add(t.Waypoint)
 	return names
-}
-
-// CanEnforce reports whether ztunnel can evaluate every field of a rule.
-func CanEnforce(rule *security.Rule) bool {
-	var a Authorization
-	a.addRule(0, rule)
-	return len(a.HTTPFields) == 0
 }

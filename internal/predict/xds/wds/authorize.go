@@ -25,7 +25,7 @@ type Decision struct {
 func Authorize(policies []*Authorization, c Connection) Decision {
 	decision := Decision{Allowed: true}
 	for _, policy := range policies {
-		group := slices.IndexFunc(policy.Groups, func(g Group) bool { return g.matches(c) })
+		group := slices.IndexFunc(policy.Groups, func(g Group) bool { return policy.matches(g, c) })
 		switch {
 		case policy.Deny && group >= 0:
 			return Decision{Policy: policy, Group: group}
@@ -52,12 +52,19 @@ func (a *Authorization) Entries(yield func(*Match) bool) {
 	}
 }
 
-func (g Group) matches(c Connection) bool {
-	return g.everyClause(func(m *Match) bool { return m.Matches(c) })
+func (a *Authorization) matches(g Group, c Connection) bool {
+	return g.everyClause(func(m *Match) bool { return m.Matches(c) || a.isAlwaysMet(m) })
 }
 
-// CanMatch is false if a clause has only empty entries, which happens when istiod removes their HTTP fields.
-func (g Group) CanMatch() bool { return g.everyClause((*Match).hasConditions) }
+func (a *Authorization) isAlwaysMet(m *Match) bool { return a.MatchesEmpty && !m.hasConditions() }
+
+// CanMatch is false if ztunnel skips all entries of a clause, because istiod removed their HTTP fields and nothing remains.
+func (a *Authorization) CanMatch(g Group) bool {
+	return a.MatchesEmpty || g.everyClause((*Match).hasConditions)
+}
+
+// MatchesAll reports whether one of the policy's groups matches every connection.
+func (a *Authorization) MatchesAll(g Group) bool { return g.everyClause(a.isAlwaysMet) }
 
 func (g Group) everyClause(accepts func(*Match) bool) bool {
 	for _, clause := range g {

@@ -114,5 +114,5 @@ func (m Match) String() string {
 	add("source_ips", join(m.SourceIPs), join(m.NotSourceIPs))
 	add("destination_ips", join(m.DestinationIPs), join(m.NotDestinationIPs))
 	add("destination_ports", join(m.DestinationPorts), join(m.NotDestinationPorts))
-	return cmp.Or(strings.Join(conditions, " "), "no connections")
+	return cmp.Or(strings.Join(conditions, " "), "no conditions")
 }

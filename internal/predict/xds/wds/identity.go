@@ -11,6 +11,6 @@ import (
 func MatchesClient(rule *security.Rule, namespace string, c Connection) bool {
 	isOther := func(condition *security.Condition) bool { return !strings.HasPrefix(condition.GetKey(), "source.") }
 	policy := &Authorization{Namespace: namespace, Deny: true} // a DENY rule keeps its group despite HTTP fields
-	policy.addRule(0, &security.Rule{From: rule.GetFrom(), When: slices.DeleteFunc(slices.Clone(rule.GetWhen()), isOther)})
-	return policy.Groups[0].matches(c)
+	converter{}.addRule(policy, 0, &security.Rule{From: rule.GetFrom(), When: slices.DeleteFunc(slices.Clone(rule.GetWhen()), isOther)})
+	return policy.matches(policy.Groups[0], c)
 }

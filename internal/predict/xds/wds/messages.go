@@ -145,11 +145,14 @@ type Authorization struct {
 	// The remaining fields are not sent.
 	Source      *snapshot.Meta // an AuthorizationPolicy, PeerAuthentication or Gateway; nil for the shared STRICT policy
 	RuleIndexes []int          // for each group of an AuthorizationPolicy, its index in spec.rules
-	HTTPFields  []HTTPField    // the fields that ztunnel cannot enforce
+	HTTPFields  []RuleField    // the fields that ztunnel cannot evaluate
+
+	TrustDomainFields []RuleField // the trust domains that ztunnel cannot enforce as written
+	MatchesEmpty      bool        // an entry without conditions matches every connection; otherwise none
 }
 
-// HTTPField is a field of an AuthorizationPolicy that istiod does not send to ztunnel.
-type HTTPField struct {
+// RuleField is a field in a rule of an AuthorizationPolicy.
+type RuleField struct {
 	Rule int    // index in spec.rules
 	Name string // "methods", or the key of a condition
 }
@@ -170,7 +173,7 @@ type Group []Rules
 // Rules is a clause. It matches if any entry does.
 type Rules []Match
 
-// Match is a conjunction of conditions. ztunnel never matches an empty one.
+// Match is a conjunction of conditions. For an empty one, see Authorization.MatchesEmpty.
 type Match struct {
 	Namespaces, NotNamespaces             []StringMatch
 	Principals, NotPrincipals             []StringMatch

@@ -7,6 +7,7 @@ import (
 
 	security "istio.io/api/security/v1beta1"
 
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
@@ -25,19 +26,19 @@ type peerAuthentication = snapshot.Config[*security.PeerAuthentication]
 // peerAuthentications converts STRICT mTLS to DENY policies for connections without a principal (ZT-5).
 //
 // istiod decides separately which policies exist (convert) and which a workload lists (policyNames).
-// The two disagree for some combinations of inherited and port-level modes, and ztunnel enforces the result.
+// In older releases, the two disagree for some combinations of inherited and port-level modes.
+// ztunnel enforces the result.
 type peerAuthentications struct {
 	root        string
 	byNamespace map[string][]*peerAuthentication // oldest first
-	strictPorts bool                             // see mesh.AmbientBehaviors
+	behaviors   *mesh.AmbientBehaviors
 }
 
 var anyPrincipal = []StringMatch{{Type: Presence}}
 
 func (b *builder) addPeerAuthentications() {
 	all := b.view.Ambient.PeerAuthentications
-	strictPorts := b.view.Behaviours.Ambient.StrictPorts
-	b.peers = peerAuthentications{b.view.RootNamespace, map[string][]*peerAuthentication{}, strictPorts}
+	b.peers = peerAuthentications{b.view.RootNamespace, map[string][]*peerAuthentication{}, &b.view.Behaviours.Ambient}
 	for _, p := range all {
 		b.peers.byNamespace[p.Namespace] = append(b.peers.byNamespace[p.Namespace], p)
 	}
@@ -62,7 +63,9 @@ func (a *peerAuthentications) oldest(namespace string, matches func(*peerAuthent
 	return nil
 }
 
-func hasNoSelector(p *peerAuthentication) bool { return p.Spec.GetSelector() == nil }
+func (a *peerAuthentications) hasNoSelector(p *peerAuthentication) bool {
+	return p.Spec.GetSelector() == nil || a.behaviors.EmptySelectors && selectsAll(p)
+}
 
 func selectsAll(p *peerAuthentication) bool { return len(p.Spec.GetSelector().GetMatchLabels()) == 0 }
 
@@ -75,14 +78,17 @@ func modeOf(p *peerAuthentication) security.PeerAuthentication_MutualTLS_Mode {
 
 // convert returns the DENY rules for a workload policy with port-level modes.
 func (a *peerAuthentications) convert(p *peerAuthentication) (groups []Group) {
-	if p.Namespace == a.root || hasNoSelector(p) {
+	if p.Namespace == a.root || a.hasNoSelector(p) {
 		return nil
 	}
-	namespace, root := a.oldest(p.Namespace, hasNoSelector), a.oldest(a.root, hasNoSelector)
+	namespace, root := a.oldest(p.Namespace, a.hasNoSelector), a.oldest(a.root, a.hasNoSelector)
 	strictRoot := modeOf(namespace) == modeUnset && modeOf(root) == modeStrict
-	inheritsRoot := modeOf(p) == modeUnset || !a.strictPorts
+	inheritsRoot := modeOf(p) == modeUnset || !a.behaviors.StrictPorts
 	skipsStrictPorts := cmp.Or(modeOf(p), modeOf(namespace)) == modeStrict || strictRoot && inheritsRoot
 	exemptsPorts := cmp.Or(modeOf(p), modeOf(cmp.Or(namespace, root))) == modeStrict
+	if a.behaviors.InheritedPortModes {
+		exemptsPorts = cmp.Or(modeOf(p), modeOf(namespace), modeOf(root)) == modeStrict
+	}
 
 	var exemptions Group
 	ports := p.Spec.GetPortLevelMtls()
@@ -111,7 +117,7 @@ func (a *peerAuthentications) convert(p *peerAuthentication) (groups []Group) {
 func (a *peerAuthentications) policyNames(workload *snapshot.Meta) []string {
 	var own, root *peerAuthentication
 	if workload.Namespace != a.root {
-		root = a.oldest(a.root, hasNoSelector)
+		root = a.oldest(a.root, a.hasNoSelector)
 		own = a.oldest(workload.Namespace, func(p *peerAuthentication) bool {
 			return snapshot.Selects(p.Spec.GetSelector().GetMatchLabels(), workload.Labels)
 		})
@@ -120,7 +126,8 @@ func (a *peerAuthentications) policyNames(workload *snapshot.Meta) []string {
 	if own != nil {
 		for _, port := range own.Spec.GetPortLevelMtls() {
 			mode := port.GetMode()
-			if !strict && mode == modeStrict || strict && mode == modePermissive || modeOf(own) == modeStrict && mode == modeDisable {
+			exemptsDisabled := modeOf(own) == modeStrict || strict && a.behaviors.InheritedPortModes
+			if !strict && mode == modeStrict || strict && mode == modePermissive || exemptsDisabled && mode == modeDisable {
 				return []string{own.Namespace + "/" + convertedPolicyPrefix + own.Name}
 			}
 		}
