@@ -143,7 +143,7 @@ func newRoot(streams genericiooptions.IOStreams, subcommands []subcommand) (*cob
 	}
 	root.SetHelpCommandGroupID("plugin")
 	root.SetHelpFunc(g.help)
-	root.SetVersionTemplate("mesh-audit {{.Version}}\n")
+	root.SetVersionTemplate("mesh-audit {{.Version}}\n" + knownReleases() + "\n")
 	root.Flags().Bool("version", false, "Print the version")
 	for _, cmd := range root.Commands() {
 		g.followKubectl(cmd)
@@ -186,17 +186,21 @@ func newVersionCommand(g *global) *cobra.Command {
 		Short: "Print the version of the plugin and the newest Istio releases that it knows",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			var releases []string
-			for _, release := range slices.Backward(mesh.NewestReleases) {
-				releases = append(releases, release.String())
-			}
-			_, err := fmt.Fprintf(g.streams.Out, "mesh-audit %s\nNewest known Istio releases: %s\n", version(), strings.Join(releases, " "))
+			_, err := fmt.Fprintf(g.streams.Out, "mesh-audit %s\n%s\n", version(), knownReleases())
 			return err
 		},
 	}
 	addOutputFlag(cmd, new(string))
 	acceptAllFlag(cmd)
 	return cmd
+}
+
+func knownReleases() string {
+	var releases []string
+	for _, release := range slices.Backward(mesh.NewestReleases) {
+		releases = append(releases, release.String())
+	}
+	return "Newest known Istio releases: " + strings.Join(releases, " ")
 }
 
 // released is the version of a released binary, set when it is linked (make dist).

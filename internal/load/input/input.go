@@ -138,7 +138,7 @@ func (o *Options) readLocal(ctx context.Context) (*Mesh, error) {
 		return nil, err
 	}
 	if read.Saved != nil {
-		install.KeepDefaultPatch(read.Saved.Snapshot)
+		overrides.DefaultVersion = install.EarlierDefault(read.Saved.Snapshot)
 		o.placeAsDeployed(read.Saved.Snapshot, read)
 		r := &reading{files: read}
 		inject = complete.Injection{Namespaces: o.Inject}

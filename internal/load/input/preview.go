@@ -23,6 +23,7 @@ func (c *comparison) preview(ctx context.Context) (base, head *Mesh, err error) 
 		}
 		layers = []*reading{rest, c.baseRead}
 	}
+	c.keepStoredDefault(layers[0])
 	nothing := &reading{label: c.changeLabel(), files: &load.Result{}}
 	if all := layers[0]; all.canMerge() {
 		if c.On != "" {

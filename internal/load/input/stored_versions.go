@@ -1,6 +1,7 @@
 package input
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -22,6 +23,30 @@ func (r *reading) outdatedVersions() install.Resolved {
 	default:
 		return nil
 	}
+}
+
+// keepStoredDefault makes both sides assume the Istio version that a stored file assumed, so that it still equals its manifests.
+// A saved report decides, because it cannot be predicted again. Of two snapshot files, the newer version applies.
+func (c *comparison) keepStoredDefault(sides ...*reading) {
+	var ofReports, ofSnapshots []string
+	for _, r := range sides {
+		switch {
+		case r.report != nil:
+			ofReports = append(ofReports, install.EarlierDefaultOfReport(r.report))
+		case r.isSnapshotFile():
+			ofSnapshots = append(ofSnapshots, install.EarlierDefault(r.files.Saved.Snapshot))
+		}
+	}
+	versions := ofReports
+	if len(versions) == 0 {
+		versions = ofSnapshots
+	}
+	version := cmp.Or(versions...)
+	if slices.Contains(versions, "") {
+		version = ""
+	}
+	c.forBase.DefaultVersion = version
+	c.forHead.DefaultVersion = version
 }
 
 // resolveBaseLikeHead reads the manifests of the base again if the head is a stored file with outdated versions.

@@ -32,7 +32,7 @@ func controlPlanes(r *load.Result, overrides snapshot.Overrides, on *snapshot.Sn
 	if len(snap.Istiods) == 0 && on != nil {
 		snap.Istiods = on.Istiods
 	}
-	snap.Overrides = snapshot.Overrides{IstioVersion: overrides.IstioVersion, Env: overrides.Env}
+	snap.Overrides = snapshot.Overrides{IstioVersion: overrides.IstioVersion, DefaultVersion: overrides.DefaultVersion, Env: overrides.Env}
 	return mesh.New(snap).Views
 }
 

@@ -97,18 +97,27 @@ func UpdatePatches(s *snapshot.Snapshot) {
 	}
 }
 
-// KeepDefaultPatch makes the analysis of a snapshot file assume the patch release that was the default when it was saved.
-// The images of its synthesized proxies show that release. A comparison uses the current default on both sides instead.
-func KeepDefaultPatch(s *snapshot.Snapshot) {
-	hasEarlierDefault := func(pod snapshot.Pod) bool {
-		return pod.Assumed && pod.Proxy != nil && slices.Contains(earlierDefaults, imageref.Tag(pod.Proxy.Image))
-	}
-	for _, cluster := range s.Clusters() {
-		if i := slices.IndexFunc(cluster.Pods, hasEarlierDefault); i >= 0 {
-			cluster.Overrides.DefaultVersion = imageref.Tag(cluster.Pods[i].Proxy.Image)
-		}
-	}
-}
-
 // earlierDefaults are the patch releases of the default minor version that earlier builds assumed.
 var earlierDefaults = []string{"1.32.0"}
+
+// EarlierDefault returns the outdated default version that a snapshot file was saved with, or "".
+// The images of its synthesized proxies show that version.
+func EarlierDefault(s *snapshot.Snapshot) string {
+	for i := range s.Pods {
+		pod := &s.Pods[i]
+		if pod.Assumed && pod.Proxy != nil && slices.Contains(earlierDefaults, imageref.Tag(pod.Proxy.Image)) {
+			return imageref.Tag(pod.Proxy.Image)
+		}
+	}
+	return ""
+}
+
+// EarlierDefaultOfReport is EarlierDefault for a saved report.
+func EarlierDefaultOfReport(report *result.Audit) string {
+	for i := range report.Mesh.ControlPlanes {
+		if version := report.Mesh.ControlPlanes[i].Version; slices.Contains(earlierDefaults, version) {
+			return version
+		}
+	}
+	return ""
+}
