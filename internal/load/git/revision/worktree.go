@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/load/git/gitcache"
 	"github.com/mesh-audit/mesh-audit/internal/load/git/gitcase"
 )
 
@@ -157,24 +158,40 @@ func readWorkTree[T any](w *workTree, name string, read func(location) (T, error
 	return out, err
 }
 
+// once remembers an access for the rest of the command, because os.Root opens each element of a path.
+func once[T any](w *workTree, operation, name string, read func() (value T, bytes int, err error)) (T, error) {
+	return gitcache.File(w.omitted.ctx, gitcache.Access{Operation: operation, Root: w.disk.Name(), Name: name}, read)
+}
+
 func (w *workTree) Open(name string) (fs.File, error) { return open(w, name) }
 
 func (w *workTree) Stat(name string) (fs.FileInfo, error) {
-	return readWorkTree(w, name, func(at location) (fs.FileInfo, error) { return fs.Stat(w.disk.FS(), at.onDisk) }, w.omitted.Stat)
+	return readWorkTree(w, name, func(at location) (fs.FileInfo, error) {
+		return once(w, "stat", at.onDisk, func() (fs.FileInfo, int, error) {
+			info, err := fs.Stat(w.disk.FS(), at.onDisk)
+			return info, 0, err
+		})
+	}, w.omitted.Stat)
 }
 
 func (w *workTree) ReadFile(name string) ([]byte, error) {
 	return readWorkTree(w, name, func(at location) ([]byte, error) {
-		data, err := fs.ReadFile(w.disk.FS(), at.onDisk)
-		return w.endings.asCommitted(at.inGit, data), err
+		data, err := once(w, "read", at.onDisk, func() ([]byte, int, error) {
+			data, err := fs.ReadFile(w.disk.FS(), at.onDisk)
+			return data, len(data), err
+		})
+		return w.endings.asCommitted(at.inGit, slices.Clone(data)), err
 	}, w.omitted.ReadFile)
 }
 
 func (w *workTree) ReadDir(name string) ([]fs.DirEntry, error) {
 	return readWorkTree(w, name, func(at location) ([]fs.DirEntry, error) {
-		entries, err := w.readDisk(at)
+		entries, err := once(w, "list", name, func() ([]fs.DirEntry, int, error) {
+			entries, err := w.readDisk(at)
+			return entries, gitcache.EntryBytes * len(entries), err
+		})
 		more, _ := w.omitted.ReadDir(at.inGit) // fails if the directory is fully checked out
-		entries = append(entries, more...)
+		entries = slices.Concat(entries, more)
 		slices.SortStableFunc(entries, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
 		return slices.CompactFunc(entries, func(a, b fs.DirEntry) bool { return a.Name() == b.Name() }), err
 	}, w.omitted.ReadDir)

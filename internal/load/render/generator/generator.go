@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
+	"github.com/mesh-audit/mesh-audit/internal/load/git/gitcache"
 )
 
 const (
@@ -83,6 +84,7 @@ func (run Run) Output(ctx context.Context) ([]byte, error) {
 		}
 	}
 	output, err := r.start(ctx, run)
+	gitcache.ForgetFiles(ctx) // the command can write files
 	r.recent = append([]outcome{{run, output, err}}, r.recent[:min(1, len(r.recent))]...)
 	return output, err
 }

@@ -14,6 +14,7 @@ import (
 	"os/exec"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -54,6 +55,7 @@ type Pool struct {
 	slots     chan struct{}
 	idle      map[string][]*child
 	responses map[[sha256.Size]byte]func() (json.RawMessage, error)
+	bytes     atomic.Int64 // of the responses
 	runs      map[string]int
 	portable  map[string]bool // the tasks whose processes another pool can use
 	fault     error
@@ -81,12 +83,13 @@ func (t *Task[In, Out]) RunCached(ctx context.Context, pool *Pool, dir string, i
 	pool.portable[t.Name] = !t.UsesEnvironment
 	respond := pool.responses[key]
 	if respond == nil {
-		respond = sync.OnceValues(func() (json.RawMessage, error) {
+		respond = sync.OnceValues(func() (output json.RawMessage, err error) {
+			defer func() { pool.bytes.Add(int64(len(output))) }()
 			entry := entryFor(dir, key)
 			if stored := entry.read(); stored != nil {
 				return stored, nil
 			}
-			output, err := pool.run(ctx, t.Name, request)
+			output, err = pool.run(ctx, t.Name, request)
 			if fresh := new(Out); err == nil && entry != "" && json.Unmarshal(output, fresh) == nil && t.Storable(fresh) {
 				entry.write(output)
 				pool.tidy.Do(func() { removeUnused(dir) })
@@ -101,6 +104,14 @@ func (t *Task[In, Out]) RunCached(ctx context.Context, pool *Pool, dir string, i
 		err = json.Unmarshal(output, &out)
 	}
 	return out, err
+}
+
+// Trim drops the cached responses if they exceed a size in bytes. No request may be in progress.
+func (p *Pool) Trim(maxBytes int64) {
+	if p.bytes.Load() > maxBytes {
+		clear(p.responses)
+		p.bytes.Store(0)
+	}
 }
 
 // Runs returns the number of requests for the named task that were not served from the cache.
