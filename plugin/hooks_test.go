@@ -114,6 +114,13 @@ func TestEarlyJobSeesTheBase(t *testing.T) {
 		return meshtest.Workload{Name: "shop/" + name}.String() +
 			meshtest.Object("Service", "shop/"+name, "selector: {app: "+name+"}, ports: [{name: tcp, port: 5432}]")
 	}
+	onlyAllows := func(account string) string {
+		return meshtest.Object("AuthorizationPolicy", "shop/pg",
+			"selector: {matchLabels: {app: pg}}, rules: [{from: [{source: {principals: [cluster.local/ns/shop/sa/"+account+"]}}]}]")
+	}
+	inCluster := strings.NewReplacer("db.vendor.example", "pg", "restartPolicy", "serviceAccountName: migrate, restartPolicy").Replace(early)
+	withoutProxy := strings.Replace(inCluster, "app: migrate", "app: migrate, sidecar.istio.io/inject: 'false'", 1)
+	strict := meshtest.Object("PeerAuthentication", "shop/strict", "mtls: {mode: STRICT}")
 	search, deployed := appWithService("shop/search"), early+databaseClient+entry
 	for name, c := range map[string]struct {
 		base, head string
@@ -134,9 +141,13 @@ func TestEarlyJobSeesTheBase(t *testing.T) {
 			head: strings.NewReplacer("db.vendor.example", "sql", "env: [", reportsURL).Replace(early+databaseClient) +
 				entry + database("sql") + database("pg"),
 		},
-		"later Job": {head: asHelmHook(migrationJob, "post-upgrade", "0") + entry},
-		"PreSync":   {head: preSync + entry, usesArgo: true, status: breaks},
-		"PostSync":  {head: asArgoHook(migrationJob, "PostSync", "0") + entry, usesArgo: true},
+		"the server admits it later": {
+			base: database("pg") + onlyAllows("web"), head: inCluster + database("pg") + onlyAllows("migrate"), status: breaks,
+		},
+		"the server accepts plaintext later": {base: database("pg") + strict, head: withoutProxy + database("pg"), status: breaks},
+		"later Job":                          {head: asHelmHook(migrationJob, "post-upgrade", "0") + entry},
+		"PreSync":                            {head: preSync + entry, usesArgo: true, status: breaks},
+		"PostSync":                           {head: asArgoHook(migrationJob, "PostSync", "0") + entry, usesArgo: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			base, head := hookRepository(t, c.base, c.usesArgo), hookRepository(t, c.head, c.usesArgo)

@@ -32,7 +32,8 @@ type Pair struct {
 
 	hosts      []string            // from which the base downloads
 	live       *snapshot.Snapshot  // so that a trial does not read the cluster again
-	trialCache *load.DocumentCache // nil unless there are values trials
+	trialCache *load.DocumentCache // nil unless there are values trials or hook phases
+	hiddenGaps []result.Gap        // see hiddenChanges
 }
 
 // Read reads both meshes.
@@ -73,7 +74,7 @@ func (p *Pair) Under(ctx context.Context, t render.Trial) (*Pair, error) {
 func (p *Pair) readAgain(ctx context.Context, s Sides) (*Pair, error) {
 	s.Loaded, s.Notef = nil, nil
 	s.Rendering.SkipUnchanged = false
-	again := &Pair{Sides: s, live: p.live, trialCache: p.trialCache}
+	again := &Pair{Sides: s, live: p.live, trialCache: p.trialCache, hiddenGaps: p.hiddenGaps}
 	return again, again.read(ctx)
 }
 

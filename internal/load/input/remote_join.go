@@ -155,7 +155,8 @@ func (o *Options) addRemote(ctx context.Context, name string, versions []*remote
 	if len(manifests) == 2 {
 		change := &render.Change{Base: manifests[0].files.Rendering, Head: manifests[1].files.Rendering, SeesRemovals: true}
 		bindUnread(snapshots[1], manifests[1].files.Releases, manifests[1].mesh.tree)
-		addHiddenChanges(change, snapshots[0], snapshots[1])
+		gaps, _ := hiddenChanges(change, snapshots[0], snapshots[1])
+		snapshots[1].Gaps = slices.Concat(snapshots[1].Gaps, gaps)
 		head := manifests[1].mesh
 		head.replacements = slices.Concat(head.replacements, change.Replacements(snapshots[1].Gaps))
 	}
