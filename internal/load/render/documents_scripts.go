@@ -20,7 +20,7 @@ var (
 )
 
 func isScript(file source.Path) bool {
-	return scriptPath.MatchString(file.From(file.Root())) || commandName.MatchString(file.Base())
+	return isScriptPath(file.From(file.Root())) || commandName.MatchString(file.Base())
 }
 
 // isWorkflow reports a GitHub workflow. Unlike the other files in .github, it can deploy routes.

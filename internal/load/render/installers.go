@@ -41,11 +41,15 @@ func (i Installer) String() string {
 		"List the charts under \"releases\" in .mesh-audit.yaml, or render them and add the output to the input: %s", i.Tool, i.Source, i.Command)
 }
 
-var (
-	scriptPath = regexp.MustCompile(`(?i)(\.(sh|bash|mk)|(^|/)(makefile|justfile|taskfile[^/]*|\.gitlab-ci\.yml)|/workflows/[^/]*)$`)
-	// infrastructurePath matches the files that can install Istio or enable a managed add-on.
-	infrastructurePath = regexp.MustCompile(`\.(tf|tofu|tfvars(\.json)?|bicep|env)$|(^|/)terragrunt\.hcl$`)
-)
+// isScriptPath reports a shell script, a build file or a CI job. It runs for every file of a repository, where a pattern is too slow.
+func isScriptPath(name string) bool {
+	dir, base := path.Split(strings.ToLower(name))
+	isKnownName := slices.Contains([]string{"makefile", "justfile", ".gitlab-ci.yml"}, base) || strings.HasPrefix(base, "taskfile")
+	return isKnownName || slices.Contains([]string{".sh", ".bash", ".mk"}, path.Ext(base)) || strings.HasSuffix(dir, "/workflows/")
+}
+
+// infrastructureName matches the files that can install Istio or enable a managed add-on.
+var infrastructureName = regexp.MustCompile(`\.(tf|tofu|tfvars(\.json)?|bicep|env)$|^terragrunt\.hcl$`)
 
 // noteTooling remembers a file that might install charts.
 func (r *run) noteTooling(at, top source.Path) {
@@ -55,9 +59,8 @@ func (r *run) noteTooling(at, top source.Path) {
 }
 
 func isTooling(at source.Path) bool {
-	name := at.From(at.Root())
 	isKnownName := at.Base() == "zarf.yaml" || skaffoldName.MatchString(at.Base())
-	mayInstall := isKnownName || scriptPath.MatchString(name) || infrastructurePath.MatchString(name)
+	mayInstall := isKnownName || isScriptPath(at.From(at.Root())) || infrastructureName.MatchString(at.Base())
 	return mayInstall && !isBelowAny(at, testDirectories) && !isBelowAny(at, sampleDirectories)
 }
 
@@ -92,7 +95,7 @@ func (r *run) findInstallers(ctx context.Context) (out []Installer) {
 			})
 		case skaffoldName.MatchString(file.Base()):
 			found = r.skaffoldInstallers(file, text, charts)
-		case scriptPath.MatchString(file.From(file.Root())):
+		case isScriptPath(file.From(file.Root())):
 			found = scriptInstallers(file, string(text), charts)
 		case bytes.Contains(text, []byte("helm_release")) && !modules[file.Dir()]:
 			found, modules[file.Dir()] = r.terraformInstallers(ctx, file.Dir(), charts), true
@@ -100,7 +103,7 @@ func (r *run) findInstallers(ctx context.Context) (out []Installer) {
 		if isOutside {
 			found = slices.DeleteFunc(found, func(installer Installer) bool { return !r.isCopied(ctx, &installer) })
 		}
-		if len(found) > 0 && !infrastructurePath.MatchString(file.Base()) && isIgnoredByGit(ctx, file) {
+		if len(found) > 0 && !infrastructureName.MatchString(file.Base()) && isIgnoredByGit(ctx, file) {
 			continue
 		}
 		for _, installer := range found {

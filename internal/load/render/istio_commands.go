@@ -23,7 +23,7 @@ var (
 func (r *run) collectIstioCommands(covered []Installer) {
 	for _, script := range r.tooling {
 		name := script.From(script.Root())
-		if !scriptPath.MatchString(name) {
+		if !isScriptPath(name) {
 			continue
 		}
 		data, _ := script.Read() // the file is only a hint

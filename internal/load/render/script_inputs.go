@@ -22,7 +22,7 @@ var (
 // collectScriptInputs records the namespaces in which scripts apply the environment's plain manifests.
 func (r *run) collectScriptInputs(ctx context.Context) {
 	for _, script := range r.tooling {
-		if !scriptPath.MatchString(script.From(script.Root())) || isTestPath(script) {
+		if !isScriptPath(script.From(script.Root())) || isTestPath(script) {
 			continue
 		}
 		code, _ := script.Read() // the file is only a hint
