@@ -223,6 +223,6 @@ func AccessMarkdown(out io.Writer, r *result.AccessReport) error {
 		}
 		m.add(text.String())
 	}
-	m.gaps(r.Gaps, nil)
+	m.gaps(r.Gaps)
 	return m.write(out, "access")
 }

@@ -45,7 +45,7 @@ func (v *diffView) callsOf(a *result.AccessChange) (calls []*result.CallChange) 
 
 // openCalls returns the requests of a row that are not accepted.
 func (v *diffView) openCalls(a *result.AccessChange) []*result.CallChange {
-	return slices.DeleteFunc(v.callsOf(a), func(c *result.CallChange) bool { return c.Accepted != nil })
+	return slices.DeleteFunc(v.callsOf(a), func(c *result.CallChange) bool { return c.Accepted != nil || v.isPart && !v.included[c] })
 }
 
 // accessSection lists the rows for the requests with one fate. Next to a restriction, it also lists who keeps access.

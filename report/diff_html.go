@@ -9,12 +9,9 @@ import (
 	"github.com/mesh-audit/mesh-audit/report/htmlreport"
 )
 
-// stats counts the hosts for each kind of result.
+// stats counts the hosts for each kind of result that occurs.
 func (v *diffView) stats() []htmlreport.Stat {
 	stat := func(label string, style textui.Style, n int) htmlreport.Stat {
-		if n == 0 {
-			style = textui.Plain
-		}
 		return htmlreport.Stat{Label: label, Value: textui.Number(n), Style: style}
 	}
 	stats := []htmlreport.Stat{
@@ -22,14 +19,11 @@ func (v *diffView) stats() []htmlreport.Stat {
 		v.gainedStat(),
 		stat("Hosts rerouted", textui.Info, v.hostsOf(hasFate(result.CallElsewhere))),
 		stat("New lint findings", textui.Warning, len(v.Findings.New)),
+		stat("Hosts that do not work as declared", textui.Error, v.hostsOf(isUnreachable)),
+		stat(acceptedHeading, textui.Info, len(v.accepted())),
+		stat("Proxies changed", textui.Plain, v.Summary.Changed),
 	}
-	if n := v.hostsOf(isUnreachable); n > 0 {
-		stats = append(stats, stat("Hosts that do not work as declared", textui.Error, n))
-	}
-	if n := len(v.accepted()); n > 0 {
-		stats = append(stats, stat(acceptedHeading, textui.Info, n))
-	}
-	return append(stats, stat("Proxies changed", textui.Plain, v.Summary.Changed))
+	return slices.DeleteFunc(stats, func(s htmlreport.Stat) bool { return s.Value == textui.Number(0) })
 }
 
 // gainedStat counts every host that the map can show with gained access. Only access that a policy denied before is a warning.

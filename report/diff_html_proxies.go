@@ -14,7 +14,6 @@ const changesHeading = "Proxy configuration"
 // proxyDigests returns the proxy summary of the short text report, or nothing if no proxy changes.
 func (e environment) proxyDigests() []htmlreport.Digest {
 	v := viewOf(e.Diff)
-	v.condense()
 	_, hasSharedCause := v.cause()
 	digest := htmlreport.Digest{Title: e.prefix + v.sizeHeading(), Section: changesHeading}
 	add := func(change result.ChangeKind, text string) {

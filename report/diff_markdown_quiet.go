@@ -6,12 +6,8 @@ import (
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
-
-// foldedEntries limits a collapsed section of a diff comment. The HTML report and --all have the rest.
-const foldedEntries = 10
 
 // once omits the advice that the comment already contains. A message states its problem in the first sentence, and advice follows.
 func (m *markdown) once(message string) string {
@@ -39,23 +35,7 @@ func plainSentences(text string) string {
 	return strings.Join(mapped(strings.SplitAfterN(text, ". ", maxSentences), plain), "")
 }
 
-// newNotes omits the fixes and explanations that the comment already contains.
-func (m *markdown) newNotes(notes []textui.Note) (kept []textui.Note) {
-	for _, n := range notes {
-		switch {
-		case n == noKnownClient && !m.isFirst(n.Text):
-			n.Text = "none is known"
-		case !slices.Contains([]string{"fix", "or", "detail"}, n.Label):
-			n.Text = m.once(n.Text)
-		case !m.isFirst(n.Label + n.Text + n.Code):
-			continue
-		}
-		kept = append(kept, n)
-	}
-	return kept
-}
-
-// withoutUnchangedInputs returns a report without the warnings that omittedText counts.
+// withoutUnchangedInputs returns a report without the warnings that unanalyzedInputs counts.
 // The user asked for the downloads, so each cause of their failure keeps one warning.
 func withoutUnchangedInputs(d *result.Diff) *result.Diff {
 	quiet := *d
@@ -75,10 +55,10 @@ func isUnanalyzedInput(g result.Gap) bool {
 	return g.Kind == result.Unmodelled && !g.Object.IsZero() && !isRead
 }
 
-// omittedText counts the unread inputs and the limitations that do not concern the change.
-func omittedText(gaps []result.Gap, warnings []result.Warning) string {
+// unanalyzedInputs counts the inputs that were not fully analyzed, and that the change does not concern.
+func (v *diffView) unanalyzedInputs() int {
 	inputs, sources := map[any]bool{}, map[result.Source]bool{}
-	var general []result.Gap
+	_, gaps := v.concerns()
 	for _, g := range gaps {
 		switch {
 		case effect.IsFailedDownload(g): // shown as a warning
@@ -86,23 +66,14 @@ func omittedText(gaps []result.Gap, warnings []result.Warning) string {
 		case isUnanalyzedInput(g):
 			inputs[g.Object] = true
 			sources[g.Object.Source] = g.Object.Source.File != ""
-		default:
-			general = append(general, g)
 		}
 	}
-	for _, w := range warnings {
+	for _, w := range v.Warnings {
 		if w.Unchanged && !sources[w.Source] {
 			inputs[w.Source.String()+w.Text] = true
 		}
 	}
-	var counts []string
-	if len(inputs) > 0 {
-		counts = append(counts, count(len(inputs), "unchanged input that was", "unchanged inputs that were")+" not fully analyzed")
-	}
-	if len(general) > 0 {
-		counts = append(counts, otherGapsText(general))
-	}
-	return strings.Join(counts, ", and ")
+	return len(inputs)
 }
 
 // inventedAddress matches an address or subnet in the ranges of synthesized pods (10.244.0.0/14), synthesized cluster IPs (10.97.0.0/16)

@@ -28,22 +28,9 @@ func (v *diffView) limitations() []result.Gap { return mapped(v.reasonsWith(isLi
 func (v *diffView) leadsWithRequests() bool { return v.Result != result.GateIncomplete }
 
 func (w *diffWriter) unknowns() {
-	w.reasonList(unreadHeading, w.view.unstatedReasons(isObstacle))
-	w.reasonList(notAnalyzedHeading, w.view.unstatedReasons(isLimitation))
+	printUnread(w.Printer, unreadHeading, nil, w.view.obstacles(), true)
+	printUnread(w.Printer, notAnalyzedHeading, nil, w.view.limitations(), true)
 	w.inputs(unknownTitle, w.view.unknown())
-}
-
-func (w *diffWriter) reasonList(heading string, entries []result.Gap) {
-	if !w.o.All {
-		entries = withoutRepeatedProblems(entries)
-	}
-	printUnread(w.Printer, heading, nil, entries, w.o.All)
-}
-
-func (m *markdown) unknowns() {
-	m.unread(unreadHeading, nil, m.view.unstatedReasons(isObstacle))
-	m.unread(notAnalyzedHeading, nil, m.view.unstatedReasons(isLimitation))
-	m.unknown()
 }
 
 // reasonSections also returns the section for the diagnostics and gaps that are not reasons.

@@ -68,32 +68,6 @@ func (f *sidecarFix) notes() []textui.Note {
 	return mapped(f.listeners, func(fix result.Fix) textui.Note { return fixNote(&fix, f.sidecar) })
 }
 
-// partialFixTest returns a test for the findings whose fix has only one of the hosts that its Sidecar lacks.
-func (v *diffView) partialFixTest() func(result.Finding) bool {
-	hosts := map[string]int{}
-	for _, fix := range v.sidecarFixes() {
-		hosts[refName(fix.sidecar)] = fix.hosts
-	}
-	return func(f result.Finding) bool {
-		return len(f.Fix) > 0 && isImport(f.Fix[0]) && hosts[refName(f.Fix[0].Object)] > 1
-	}
-}
-
-// newFindings returns the new lint findings. In a condensed report, one fix for each Sidecar replaces their partial fixes,
-// and the repair replaces the fixes of its resources.
-func (v *diffView) newFindings() []result.Finding {
-	if v.stated == nil {
-		return v.Findings.New
-	}
-	hasPartialFix := v.partialFixTest()
-	return mapped(v.Findings.New, func(f result.Finding) result.Finding {
-		if hasPartialFix(f) || slices.ContainsFunc(f.Fix, v.isRepaired) {
-			f.Fix = nil
-		}
-		return f
-	})
-}
-
 // sidecarFixesBeyond returns the fixes that none of some findings has completely.
 func (v *diffView) sidecarFixesBeyond(shown []result.Finding) []sidecarFix {
 	hasFinding := map[string]bool{}
@@ -105,20 +79,10 @@ func (v *diffView) sidecarFixesBeyond(shown []result.Finding) []sidecarFix {
 	return slices.DeleteFunc(v.sidecarFixes(), func(f sidecarFix) bool { return f.hosts == 1 && hasFinding[refName(f.sidecar)] })
 }
 
-func (w *diffWriter) sidecarFixes(shown []result.Finding) {
-	fixes := w.view.sidecarFixesBeyond(shown)
-	n := min(len(fixes), limit(w.o.All, shownSidecarFixes))
-	for _, fix := range fixes[:n] {
-		w.Blank()
-		w.Headline(textui.Plain, "", fix.title())
-		w.Indent().Notes(fix.notes()...)
-	}
-	w.omitCount(len(fixes)-n, "more fix for a Sidecar", "more fixes for Sidecars")
-}
-
-func (m *markdown) sidecarFixes() {
-	fixes := m.view.sidecarFixesBeyond(m.view.Findings.New)
-	if len(fixes) > 0 {
-		m.show("Missing imports", mapped(fixes, func(f sidecarFix) string { return "- " + plain(f.title()) + "\n" + noteList(f.notes()) }))
+func printSidecarFixes(p *textui.Printer, fixes []sidecarFix) {
+	for _, fix := range fixes {
+		p.Blank()
+		p.Headline(textui.Plain, "", fix.title())
+		p.Indent().Notes(fix.notes()...)
 	}
 }

@@ -19,16 +19,6 @@ func (v *diffView) unknown() []*result.Input {
 	return out
 }
 
-func (m *markdown) unknown() {
-	var entries []string
-	for _, text := range m.view.inputTexts(m.view.unknown()) {
-		entries = append(entries, "- "+plain(text)+"\n")
-	}
-	if len(entries) > 0 {
-		m.show(unknownTitle, entries)
-	}
-}
-
 func (f *findings) unknown() {
 	for _, in := range f.view.unknown() {
 		f.add(unknownEffect, []*result.Input{in}, "mesh-audit does not model this change, so its effect on proxies is unknown")

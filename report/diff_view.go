@@ -22,9 +22,9 @@ type diffView struct {
 	failing             *failingClients      // built on first use
 	failsOnlyOnDeclared bool                 // --fail-on unreachable matches, and lost does not
 
-	layout     diffLayout
-	stated     *nextStep // see condense; nil if the report gives every detail in full
-	citesEdits bool      // a cause has the edited line instead of the resource's first line
+	isPart     bool                        // see only
+	included   map[*result.CallChange]bool // the requests of a part
+	citesEdits bool                        // a cause has the edited line instead of the resource's first line
 }
 
 func viewOf(d *result.Diff) *diffView {

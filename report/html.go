@@ -2,7 +2,6 @@ package report
 
 import (
 	"io"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -63,135 +62,6 @@ func adviceOf(rule result.LintRule) string {
 	return strings.Join(strings.Fields(strings.ReplaceAll(advice, "`", "")), " ")
 }
 
-// DiffHTML writes the differences between two meshes as a self-contained page, failing requests first.
-// input describes the filters and the traffic data.
-func DiffHTML(out io.Writer, d *result.Diff, input string) error {
-	environments := environmentsOf(d)
-	var pages []*htmlreport.Page
-	pageOf := map[*result.Diff]*htmlreport.Page{}
-	var sections []htmlreport.Section
-	var owners [][]environment // of each section, because environments share equal sections
-	for _, same := range withSameBlock(environments) {
-		for i, e := range same {
-			e.prefix = prefixOf(same)
-			own := e.page(input)
-			pageOf[e.Diff] = own
-			if len(pages) > 0 && e.Result == result.GatePassed { // only the first result and the red ones have cards
-				own.Stats = nil
-			}
-			if i == 0 {
-				pages = append(pages, own)
-			}
-			for _, s := range own.Sections {
-				if j := slices.IndexFunc(sections, func(other htmlreport.Section) bool { return reflect.DeepEqual(s, other) }); j >= 0 {
-					owners[j] = append(owners[j], e)
-				} else {
-					sections, owners = append(sections, s), append(owners, []environment{e})
-				}
-			}
-		}
-	}
-	for i := range sections {
-		if len(owners[i]) == len(environments) {
-			continue
-		}
-		title := prefixOf(owners[i]) + sections[i].Title
-		for _, e := range owners[i] {
-			relinkDigests(pageOf[e.Diff], sections[i].Title, title)
-		}
-		sections[i].Title = title
-	}
-	page := pages[0]
-	page.Sections, page.Others = sections, pages[1:]
-	if red := slices.DeleteFunc(environments, func(e environment) bool { return e.Result == result.GatePassed }); len(red) > 1 {
-		page.Title = strings.Join(mapped(red, func(e environment) string {
-			return strings.TrimSuffix(e.prefix+verdictOf(viewOf(e.Diff)).label, ":")
-		}), ", ")
-	}
-	return page.Write(out)
-}
-
-// withSameBlock groups the environments that one block of the header describes, including its headline and cause.
-func withSameBlock(list []environment) (groups [][]environment) {
-	for _, same := range withSameResults(list) {
-		groups = append(groups, groupBy(same, func(e environment) [2]string {
-			view := viewOf(e.Diff)
-			cause, _ := view.cause()
-			return [2]string{verdictOf(view).text(), cause}
-		})...)
-	}
-	return groups
-}
-
-func relinkDigests(page *htmlreport.Page, oldTitle, newTitle string) {
-	for i := range page.Digests {
-		if page.Digests[i].Section == oldTitle {
-			page.Digests[i].Section = newTitle
-		}
-	}
-}
-
-// heading splits the headline after its first sentence.
-func (e environment) heading() (first htmlreport.Message, rest string) {
-	v := verdictOf(viewOf(e.Diff))
-	kept := min(1, len(v.statements))
-	if v.label == noNewFailures {
-		kept = 0
-	}
-	rest = strings.TrimSpace(v.statements[kept:].sentences() + notCheckedText(e.Diff))
-	v.statements = v.statements[:kept]
-	return htmlreport.Message{Style: v.style, Label: strings.TrimSpace(e.prefix + v.label), Text: v.text()}, rest
-}
-
-func (e environment) page(input string) *htmlreport.Page {
-	d, view := e.Diff, viewOf(e.Diff)
-	heading, rest := e.heading()
-	next := view.nextStep()
-	page := &htmlreport.Page{
-		Command: "diff", Subject: d.Base.Label + " → " + d.Head.Label, Input: input,
-		Verdict: heading,
-		Summary: rest,
-		Stats:   view.stats(),
-		Digests: e.proxyDigests(),
-		Next:    joinSentences(next.text, next.remedy),
-	}
-	page.NextEdits = view.repairListings(next)
-	if cause, _ := view.cause(); cause != "" {
-		page.Alerts = append(page.Alerts, htmlreport.Message{Label: "Cause:", Text: cause})
-	}
-	if next.why != "" {
-		page.Alerts = append(page.Alerts, htmlreport.Message{Label: "Why:", Text: next.why})
-	}
-	if d.Base.Mesh.Partial != "" || d.Head.Mesh.Partial != "" {
-		page.Alerts = append(page.Alerts, htmlreport.Message{Style: textui.Warning, Label: "PARTIAL:", Text: "Only one namespace was read."})
-	}
-	for _, a := range view.alertsOf(d) {
-		page.Alerts = append(page.Alerts, htmlreport.Message{Style: a.style, Label: a.label, Text: a.text})
-	}
-	reasons, limitations := view.reasonSections()
-	if !view.leadsWithRequests() {
-		page.Add(reasons...)
-	}
-	page.Add(htmlreport.ChangeMap(view.changedLinks()))
-	for _, s := range view.sections() {
-		page.Add(view.htmlSection(s))
-	}
-	if view.leadsWithRequests() {
-		page.Add(reasons...)
-	}
-	page.Add(view.movesSection())
-	page.Add(view.growthSection())
-	page.Add(view.reviewSections()...)
-	page.Add(view.acceptedSection(), findingsSection(newFindings, d.Findings.New, d.Findings.Rules))
-	if next.command != "" {
-		page.Add(htmlreport.Section{Title: "How to accept", Listings: []htmlreport.Listing{{Title: next.accept, Code: next.command, Open: true}}})
-	}
-	page.Add(view.orderSection(), view.changesSection(),
-		view.oneSidedSection(removedHeading, d.Gone), view.oneSidedSection(addedHeading, d.New), view.sizeSection(), view.inputsSection(),
-		findingsSection(fixedFindings, d.Findings.Fixed, nil), limitations)
-	return page
-}
-
 func (v *diffView) orderSection() htmlreport.Section {
 	table := htmlreport.NewTable(orderHeading, "Constraint")
 	for _, h := range v.Order.Hazards {
@@ -211,9 +81,15 @@ func (v *diffView) orderSection() htmlreport.Section {
 
 func (v *diffView) inputsSection() htmlreport.Section {
 	table := htmlreport.NewTable("Changed resources", "Change", "Proxies affected")
+	blamed := map[string][]string{} // the groups of proxies whose changes the page attributes to each input
+	for _, b := range v.blocksWithoutReasons() {
+		for _, in := range b.causes {
+			blamed[in.ID] = append(blamed[in.ID], b.audience.Groups...)
+		}
+	}
 	for i := range v.Inputs {
 		in := &v.Inputs[i]
-		proxies := htmlreport.Int(in.Proxies)
+		proxies := htmlreport.Int(max(in.Proxies, v.audienceOf(distinct(blamed[in.ID])).Proxies))
 		if isInferred := in.Changes > 0 && !v.proven.ofSize.Has(in.ID); in.Unknown || isInferred {
 			proxies = htmlreport.Number(int64(in.Proxies), "unknown")
 		}

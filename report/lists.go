@@ -1,7 +1,5 @@
 package report
 
-import "slices"
-
 // groupBy groups values by a key, in the order of their first appearance.
 func groupBy[T any, K comparable](values []T, keyOf func(T) K) (groups [][]T) {
 	positions := map[K]int{}
@@ -13,14 +11,6 @@ func groupBy[T any, K comparable](values []T, keyOf func(T) K) (groups [][]T) {
 		groups[positions[key]] = append(groups[positions[key]], value)
 	}
 	return groups
-}
-
-// mergeUnless is like groupBy, but keeps the values apart if all is set.
-func mergeUnless[T any](all bool, values []T, keyOf func(T) string) [][]T {
-	if all || len(values) == 1 {
-		return slices.Collect(slices.Chunk(values, 1))
-	}
-	return groupBy(values, keyOf)
 }
 
 // matchingFirst returns the values that match, and then the others, each in their original order.

@@ -152,11 +152,7 @@ func (w *diffWriter) memory() {
 	if heading == "" {
 		return
 	}
-	if w.view.layout.memory == folded {
-		w.omit("proxy memory")
-		return
-	}
-	p := w.Section(heading)
+	p := w.Section(heading + w.suffix)
 	for _, line := range migrationCosts(w.view.Summary.Memory) {
 		p.Text(line)
 	}

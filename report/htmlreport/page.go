@@ -28,10 +28,12 @@ type Page struct {
 	Next        string    // the next step; may be empty
 	NextCommand string    // follows Next; may be empty
 	NextEdits   []Listing // follow Next, and are always open
+	Patch       *Patch    // follows NextEdits; may be nil
+	Notes       []Message // a list of one line each
 	Digests     []Digest
 	Stats       []Stat
 	Sections    []Section
-	// Others are further results, such as those of other environments. The header shows each in a block, without its sections.
+	// Others are further blocks of the header, such as other findings. Their verdicts can be empty, and their sections are ignored.
 	Others []*Page
 }
 

@@ -1,0 +1,329 @@
+package report
+
+import (
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
+)
+
+// Limits of a comment without --all, in words. A patch does not count.
+const (
+	commentWords = 600
+	// findingWords leaves room for the environments and their sizes, so that those do not decide which findings are visible.
+	findingWords   = 440
+	paragraphWords = 90
+)
+
+// DiffMarkdown writes a comment for a pull request: what happens to requests, why, and what to edit.
+func DiffMarkdown(out io.Writer, d *result.Diff) error {
+	l := listFindings(d)
+	limits := commentLimits{problems: visibleFindings, notes: visibleNotes, rows: commentRows, words: paragraphWords}
+	for wordsIn(newComment(l, limits).findings(false)) > findingWords && limits.showFewerFindings() {
+	}
+	for wordsIn(newComment(l, limits).complete()) > commentWords && limits.showFewerRows() {
+	}
+	return newComment(l, limits).complete().write(out, "diff")
+}
+
+// DiffMarkdownAll is like DiffMarkdown, but shows every finding, and adds the complete text report.
+// It is never longer than GitHub allows.
+func DiffMarkdownAll(out io.Writer, d *result.Diff) error {
+	c := newComment(listFindings(d), commentLimits{problems: unlimited, notes: unlimited, rows: commentRows, words: unlimited}).complete()
+	var text strings.Builder
+	if err := Diff(&text, d, DiffOptions{All: true, Width: commandWidth}); err != nil {
+		return err
+	}
+	lines := text.String()
+	if room := max(0, c.left-markdownTail); len(lines) > room {
+		end := strings.LastIndexByte(lines[:room], '\n') + 1
+		c.dropped += strings.Count(lines[end:], "\n")
+		lines = lines[:end]
+	}
+	c.unfold("Complete report", []string{fenced("text", lines)})
+	return c.write(out, "diff")
+}
+
+// commentLimits say how many items of each kind a comment shows, and how many words of each paragraph.
+type commentLimits struct{ problems, notes, rows, words int }
+
+// showFewerFindings returns false if nothing more can be omitted. Whatever it omits is counted.
+func (c *commentLimits) showFewerFindings() bool {
+	switch {
+	case c.notes > c.problems:
+		c.notes--
+	case c.problems > 1:
+		c.problems--
+	case c.words > paragraphWords/3:
+		c.words -= paragraphWords / 3
+	default:
+		return false
+	}
+	return true
+}
+
+func (c *commentLimits) showFewerRows() bool {
+	if c.rows == 0 {
+		return c.showFewerFindings()
+	}
+	c.rows--
+	return true
+}
+
+var patchBlock = regexp.MustCompile("(?ms)^```+diff\n.*?^```+$")
+
+func wordsIn(c *comment) int {
+	return len(strings.Fields(patchBlock.ReplaceAllString(c.text.String(), "")))
+}
+
+// comment prints the list of findings as Markdown.
+type comment struct {
+	*markdown
+	list   *findingList
+	limits commentLimits
+}
+
+func newComment(l *findingList, limits commentLimits) *comment {
+	return &comment{&markdown{left: markdownLimit - markdownTail}, l, limits}
+}
+
+func (c *comment) complete() *comment {
+	c.add(strings.TrimSuffix("### mesh-audit: "+plain(listText(c.list.differing, namedEnvironments)), ": ") + "\n")
+	c.findings(true)
+	for _, offer := range c.list.acceptOffers() {
+		if offer.isLikely {
+			c.add("\n" + plain(offer.acceptSentence()) + "\n\n" + commandBlock(offer.command))
+		} else {
+			c.unfold(offer.accept, []string{plain(upperFirst(acceptInstruction)) + "\n\n" + commandBlock(offer.command)})
+		}
+	}
+	c.proxies()
+	return c
+}
+
+// paragraph escapes a text, and shortens it if it is too long.
+func (c *comment) paragraph(text string) string {
+	if words := strings.Fields(text); len(words) > c.limits.words {
+		text = strings.Join(words[:c.limits.words], " ") + "…"
+	}
+	return plainSentences(text)
+}
+
+// findings writes the problems, the patch and the notes.
+func (c *comment) findings(namesEnvironments bool) *comment {
+	l := c.list
+	if !namesEnvironments {
+		l = new(*l)
+		l.views = l.views[:1]
+	}
+	problems, omitted := split(l.problems, c.limits.problems)
+	for _, block := range blocksOf(problems) {
+		for i, f := range block {
+			c.headline(l, f)
+			c.cause(block, i)
+			c.accessRows(f)
+		}
+		c.step(block[0].next)
+	}
+	if len(omitted) > 0 {
+		c.add("\n" + c.paragraph(l.omittedProblemsText(omitted)) + "\n")
+	}
+	c.repairs()
+	for _, f := range l.outcomes {
+		c.headline(l, f)
+	}
+	if len(problems) == 0 {
+		if len(l.notes) == 0 && !l.outcomes[0].statesEdit {
+			c.cause(l.outcomes[:1], 0)
+		}
+		c.step(l.outcomes[0].next)
+	}
+	c.notes(l)
+	c.examples(problems)
+	return c
+}
+
+// headline names the environments, unless the title does.
+func (c *comment) headline(l *findingList, f *changeFinding) {
+	label, text := l.headline(f)
+	if len(f.environments) == len(c.list.views) && !f.isNoDifference() {
+		label = f.label
+	}
+	c.add("\n**" + c.paragraph(joinSentences(label, text)) + "**\n")
+}
+
+func (c *comment) cause(block findingBlock, i int) {
+	label, text := block.cause(i)
+	if label == "" {
+		return
+	}
+	if text != "" && !c.isFirst(text) {
+		text = "The same as above."
+	}
+	for _, note := range block[i].details {
+		text = strings.TrimPrefix(endSentence(text)+" "+textui.Sentence(note.Text), ". ")
+	}
+	if text != "" {
+		c.add("\n**" + label + "** " + c.paragraph(text) + "\n")
+	}
+}
+
+// accessRows say who loses which requests, if the headline cannot.
+func (c *comment) accessRows(f *changeFinding) {
+	if !f.hasExamples {
+		return
+	}
+	v := f.view
+	rows, rest := split(v.changedAccess(v.ranked), namedClients)
+	for i, row := range rows {
+		text := targetText(row.AccessTarget, true) + " from " + v.clientNames(v.callsOf(row)) + ": " + v.accessSummary(row, namedRequests)
+		if i == len(rows)-1 && len(rest) > 0 {
+			text += " (and " + withCommas(len(rest)) + " more)"
+		}
+		c.add(listStart(i) + "- " + c.paragraph(text) + "\n")
+	}
+}
+
+// listStart returns the blank line before the first item of a list.
+func listStart(i int) string {
+	if i == 0 {
+		return "\n"
+	}
+	return ""
+}
+
+func (c *comment) step(next nextStep) {
+	if next.why != "" {
+		c.add("\n**Why:** " + c.paragraph(next.why) + "\n")
+	}
+	if next.text != "" {
+		c.add("\n**Next:** " + c.paragraph(next.text) + "\n")
+	}
+	c.manifests(next.manifests)
+	if next.remedy != "" {
+		c.add("\n" + commandBlock(next.remedy))
+	}
+}
+
+func (c *comment) manifests(yaml string) {
+	switch {
+	case yaml == "":
+	case len(strings.Fields(yaml)) > c.limits.words:
+		c.add("\nFor the manifests, use `--all`.\n")
+	default:
+		var block strings.Builder
+		textui.New(&block, 0, false).Code(yaml)
+		c.add("\n" + fenced("yaml", block.String()))
+	}
+}
+
+// repairs are never collapsed or indented, so that they can be copied.
+func (c *comment) repairs() {
+	if patch, command := c.list.patch(); patch != "" {
+		var block strings.Builder
+		textui.New(&block, 0, false).Patch(patch)
+		c.add("\n" + fenced("diff", block.String()))
+		if command != "" {
+			c.add("\n" + commandBlock(command))
+		}
+	}
+	fixes, omitted := split(c.list.missingImports(), c.limits.problems)
+	for _, fix := range fixes {
+		for _, note := range fix.notes() {
+			c.add("\n" + c.paragraph(fix.title()+". "+note.Text) + "\n")
+			c.manifests(note.Code)
+		}
+	}
+	if len(omitted) > 0 {
+		c.add("\nFor the imports of " + count(len(omitted), "more Sidecar", "more Sidecars") + ", use `--all`.\n")
+	}
+}
+
+func (c *comment) notes(l *findingList) {
+	notes, omitted := split(l.notes, c.limits.notes)
+	for i, f := range notes {
+		text := c.paragraph(l.line(f))
+		switch {
+		case f.label != "":
+			text = "**" + f.label + "** " + text
+		case f.kind <= exposureNote:
+			text = "**" + text + "**"
+		}
+		c.add(listStart(i) + "- " + text + "\n")
+	}
+	if len(omitted) > 0 {
+		c.add(listStart(len(notes)) + "- " + c.paragraph(omittedNotesText(omitted)) + "\n")
+	}
+}
+
+// examples folds the requests that the headlines cannot name, because --accept covers them too.
+func (c *comment) examples(problems []*changeFinding) {
+	var entries []string
+	for _, f := range problems {
+		if !f.hasExamples {
+			continue
+		}
+		first := f.view.ranked[0]
+		var notes []textui.Note
+		if known := knownClientNotes([]*result.CallChange{first}, 1); len(first.KnownClients) > 0 && len(known) > 0 {
+			notes = known[:1]
+		}
+		if len(f.subjects) > 1 {
+			notes = append(notes, textui.Note{Label: "also", Text: listText(f.subjects[1:], diffTargets)})
+		}
+		switch request := f.view.withoutInventedAddresses(requestText(&first.Call)); {
+		case !f.view.showsAsAccess(first):
+			entries = append(entries, "- "+code(request)+"\n"+noteList(notes))
+		case len(f.view.changedAccess(f.view.ranked)) > namedClients:
+			entries = append(entries, "- "+plain(listText(f.subjects, diffTargets))+"\n")
+		}
+	}
+	c.unfold("Affected requests", distinct(entries))
+}
+
+// proxies writes the one section about proxy configuration. It is open if the growth needs a remedy.
+func (c *comment) proxies() {
+	l := c.list
+	resized := l.resized()
+	if len(resized) == 0 {
+		return
+	}
+	detailed := resized[0]
+	if i := slices.IndexFunc(resized, (*diffView).needsRemedy); i >= 0 {
+		detailed = resized[i]
+	}
+	rows := detailed.hostRows(c.limits.rows)
+	if detailed.matchesCondition("memory") {
+		rows = append(rows, memoryChangeText(detailed.Summary.Memory))
+	}
+	if budget := budgetText(detailed.Diff); budget != "" {
+		rows = append(rows, "Budget: "+budget)
+	}
+	var entries []string
+	if len(l.views) > 1 && len(rows) > 0 {
+		entries = append(entries, "In "+plain(detailed.Environment)+":\n\n")
+	}
+	for _, row := range rows {
+		entries = append(entries, "- "+c.paragraph(row)+"\n")
+	}
+	if detailed.needsRemedy() {
+		remedies, _ := split(detailed.growthAdvice(), max(1, c.limits.rows))
+		for i, remedy := range remedies {
+			if i == 0 {
+				entries = append(entries, "\n"+plain(growthHeading+l.in(detailed))+":\n\n")
+			}
+			entries = append(entries, "- "+c.paragraph(remedy)+"\n")
+		}
+	}
+	switch {
+	case len(entries) == 0:
+		c.add("\n" + plain(l.sizeSummary()) + "\n")
+	case detailed.needsRemedy():
+		c.details("<details open>", l.sizeSummary(), entries)
+	default:
+		c.unfold(l.sizeSummary(), entries)
+	}
+}

@@ -1,0 +1,271 @@
+package report
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
+	"github.com/mesh-audit/mesh-audit/internal/resource/livecluster"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
+)
+
+// reviewNotes returns what a reviewer should know about one environment, apart from its problems.
+func (v *diffView) reviewNotes(problems []*changeFinding) []*changeFinding {
+	notes := slices.Concat(v.accessNotes(), v.warningNotes(), v.alertNotes(problems), v.rolloutNotes(problems), v.lintNotes(problems),
+		v.reroutingNotes(), v.acceptedNotes(), v.unknownNotes(problems))
+	if v.isBlockedByRequests() { // the rest can wait until the author has dealt with those
+		return notes
+	}
+	return slices.Concat(notes, v.newRouteNotes(), v.editNotes(), v.orderNotes(), v.unusedNotes(), v.limitationNotes())
+}
+
+// editedFiles returns the files of the edits that cause some requests to change.
+func (v *diffView) editedFiles(calls []*result.CallChange) (files []string) {
+	for _, c := range calls {
+		for _, in := range v.inputsByID(c.Causes) {
+			if in != nil && !c.Unconfirmed {
+				files = append(files, in.Ref().Source.File)
+			}
+		}
+	}
+	return distinct(files)
+}
+
+// accessNotes has one line for all hosts that are opened to the same clients in the same way.
+func (v *diffView) accessNotes() (notes []*changeFinding) {
+	gain := func(calls []*result.CallChange) string {
+		text := " is opened to " + v.clientNames(calls)
+		var limits []string
+		for _, row := range v.changedAccess(calls) {
+			if row.Change == result.AccessGained && (row.After.Access != result.AccessAll || len(row.After.Perhaps) > 0) {
+				limits = append(limits, v.accessSummary(row, namedClients))
+			}
+		}
+		if len(limits) > 0 {
+			return text + ", " + listText(distinct(limits), 1)
+		}
+		if calls[0].LostProtection != "" {
+			return text + ": " + calls[0].LostProtection
+		}
+		return text
+	}
+	sameRisk := func(c *result.CallChange) [2]string { return [2]string{hostOfCall(c), c.LostProtection} }
+	for _, hosts := range groupBy(groupBy(v.worstFirst((*result.CallChange).Admitted), sameRisk), gain) {
+		calls := slices.Concat(hosts...)
+		names := v.targetsOf(calls)
+		notes = append(notes, &changeFinding{
+			kind: accessNote, isAlert: true, subjects: names, causes: v.editedFiles(calls),
+			text: "Access to " + listText(names, diffTargets) + gain(hosts[0]),
+		})
+	}
+	return notes
+}
+
+// warningNotes has the warnings of the analysis, except for those about unchanged input or about requests that the report shows.
+func (v *diffView) warningNotes() (notes []*changeFinding) {
+	if v.Base.Mesh.Partial != "" || v.Head.Mesh.Partial != "" {
+		notes = append(notes, &changeFinding{kind: warningNote, label: "PARTIAL:", text: partialText})
+	}
+	showsLoss := v.hostsOf(hasFate(result.CallFails))+v.hostsOf(hasFate(result.CallPassedOn)) > 0
+	for _, w := range withoutUnchangedInputs(v.Diff).Warnings {
+		note := &changeFinding{kind: warningNote, label: "Warning:", text: w.Text, causes: []string{w.Source.String()}}
+		switch {
+		case w.Redundant && showsLoss:
+			continue
+		case w.Code == result.WarnFirstOutsideRoute && w.At != "":
+			note = &changeFinding{kind: exposureNote, text: w.Message.Problem + ", at ", variants: []variant{{text: w.At}}}
+			note.causes = []string{w.Source.File}
+		case w.Code != "": // it names its resource
+			note.causes = nil
+			note.subjects = []string{w.Source.File}
+		}
+		notes = append(notes, note)
+	}
+	return matchingFirst(notes, func(f *changeFinding) bool { return len(f.subjects) > 0 })
+}
+
+const partialText = "only one namespace was read. Resources in other namespaces are missing."
+
+// alertNotes has the other effects that give a passing check the label WARNING.
+func (v *diffView) alertNotes(problems []*changeFinding) (notes []*changeFinding) {
+	add := func(text string, calls []*result.CallChange) {
+		note := &changeFinding{kind: warningNote, isAlert: true, text: upperFirst(text), causes: v.editedFiles(calls)}
+		note.subjects = v.targetsOf(calls)
+		notes = append(notes, note)
+	}
+	isPassthrough := func(c *result.CallChange) bool {
+		return c.Fate == result.CallPassedOn && !slices.ContainsFunc(problems, func(f *changeFinding) bool { return f.covers(c) })
+	}
+	if calls := v.worstFirst(isPassthrough); len(calls) > 0 {
+		add(v.passthroughText(calls), calls)
+	}
+	if text := v.withoutProxyText(); text != "" && !slices.ContainsFunc(problems, func(f *changeFinding) bool { return f.statesLostProxies }) {
+		add(text, nil)
+	}
+	if hosts := v.bypasses(); len(hosts) > 0 {
+		add("requests to "+namedHostsText(hosts)+" will bypass the egress gateway", slices.Concat(hosts...))
+	}
+	if changesSourceRanges(v.Diff) {
+		add(sourceRangesText, nil)
+	}
+	if v.Order.Unsafe != "" {
+		add(unsafeOrderText, nil)
+	}
+	if len(v.UncheckedFiles) > 0 && len(problems) == 0 { // a warning names the files too
+		add(uncheckedFilesText(v.UncheckedFiles), nil)
+	}
+	return notes
+}
+
+func (f *changeFinding) covers(c *result.CallChange) bool { return f.view != nil && f.view.included[c] }
+
+func (v *diffView) passthroughText(calls []*result.CallChange) string {
+	return "requests to " + namedHostsText(groupBy(calls, hostOfCall)) + " will become passthrough traffic from " + v.clientNames(calls) +
+		", without mesh routing and mTLS"
+}
+
+// withoutProxyText is empty unless workloads lose their proxies, and that is not accepted.
+func (v *diffView) withoutProxyText() string {
+	open := v.Unaccepted()
+	if open.Summary.WithoutProxy == 0 {
+		return ""
+	}
+	var names []string
+	for i := range v.Gone {
+		if gone := &v.Gone[i]; gone.WithoutProxy > 0 && gone.Accepted == nil {
+			names = append(names, gone.WorkloadName())
+		}
+	}
+	for _, w := range v.Unenrolled {
+		if w.Accepted == nil {
+			names = append(names, w.Name)
+		}
+	}
+	text := count(open.Summary.WithoutProxy, "workload", "workloads") + " will run without a proxy"
+	return strings.TrimSuffix(text+": "+listText(distinct(names), diffWorkloads), ": ")
+}
+
+// rolloutNotes consist of figures, so each has only a variant.
+func (v *diffView) rolloutNotes(problems []*changeFinding) (notes []*changeFinding) {
+	add := func(topic string, texts statements) {
+		if len(texts) > 0 {
+			text := strings.TrimSuffix(texts.sentences(), ".")
+			notes = append(notes, &changeFinding{kind: rolloutNote, identity: topic, variants: []variant{{text: text}}})
+		}
+	}
+	add("moves", v.moveStatements())
+	if !slices.ContainsFunc(problems, func(f *changeFinding) bool { return f.statesGrowth }) {
+		add("size", v.sizeStatements())
+	}
+	if n := v.Summary.ToAmbient; n > 0 {
+		add("ambient", statements{toAmbientText(n)})
+	}
+	add("restarts", v.restartStatements())
+	for _, m := range v.RevisionMoves {
+		if differences := moveDifferences(&m); len(differences) > 0 {
+			text := "Revision " + m.To + " differs from " + m.From + " in " + listText(differences, namedRequests)
+			notes = append(notes, &changeFinding{kind: rolloutNote, text: text})
+		}
+	}
+	for _, text := range v.injectionTexts() {
+		notes = append(notes, &changeFinding{kind: editNote, text: text})
+	}
+	return notes
+}
+
+// lintNotes has one line for each message, unless a problem states it.
+func (v *diffView) lintNotes(problems []*changeFinding) (notes []*changeFinding) {
+	for i := range v.Findings.New {
+		lint := &v.Findings.New[i]
+		if v.isStatedBy(problems, lint) {
+			continue
+		}
+		notes = append(notes, &changeFinding{
+			kind: lintNote, isAlert: predictsFailure(*lint) && !v.statesFailure(), text: upperFirst(newFindingText(lint, 0)),
+			causes: []string{lint.Object.Source.String()}, subjects: []string{lint.Rule},
+		})
+	}
+	return matchingFirst(notes, func(f *changeFinding) bool { return f.isAlert })
+}
+
+// acceptedNotes has one line for each acceptance file.
+func (v *diffView) acceptedNotes() (notes []*changeFinding) {
+	for _, accepted := range v.accepted() {
+		var calls []*result.CallChange
+		var described []string
+		for i := range v.Calls {
+			if c := &v.Calls[i]; c.Accepted != nil && c.Accepted.Source.File == accepted.Source.File {
+				calls = append(calls, c)
+				described = append(described, v.oneLine(c)...)
+			}
+		}
+		results := effect.Unmatched(accepted.results, described, strings.Clone)
+		if len(calls) > 0 {
+			results = slices.Insert(results, 0, "requests to "+listText(v.targetsOf(calls), diffTargets)+resultText(calls))
+		}
+		notes = append(notes, &changeFinding{
+			kind: acceptedNote, text: "Accepted in " + accepted.Source.File + " (" + accepted.Reason + "): ",
+			variants: []variant{{text: strings.TrimSuffix(listText(results, namedClients), ".")}},
+		})
+	}
+	return notes
+}
+
+// unknownNotes has the unknowns that decide nothing, except for the one in the headline.
+func (v *diffView) unknownNotes(problems []*changeFinding) (notes []*changeFinding) {
+	lead := v.headlineReason()
+	var gaps []result.Gap
+	for _, r := range v.reasonsWith(isLimitation) {
+		switch {
+		case r == lead && len(problems) > 0:
+		case hasMessage(r):
+			gaps = append(gaps, asGap(r))
+		default:
+			note := &changeFinding{kind: warningNote, text: upperFirst(v.unknownText(r))}
+			if r.Kind == result.ReasonUnknownEffect {
+				note.causes = mapped(v.unknown(), func(in *result.Input) string { return cmp.Or(refText(in.Ref()), in.Text) })
+			}
+			notes = append(notes, note)
+		}
+	}
+	for _, g := range livecluster.MergeForbidden(gaps) {
+		notes = append(notes, &changeFinding{
+			kind: warningNote, label: notAnalyzedHeading + ":", text: onSide(g.Side) + g.Text, causes: []string{locationOf(g.Object)},
+		})
+	}
+	return notes
+}
+
+// limitationNotes has the limitations that concern the change. It omits those that only qualify the sizes.
+func (v *diffView) limitationNotes() (notes []*changeFinding) {
+	gaps, _ := v.concerns()
+	for _, g := range livecluster.MergeForbidden(gaps) {
+		if g.Kind != result.Assumed && !g.Beside {
+			notes = append(notes, &changeFinding{
+				kind: limitationNote, label: upperFirst(gapLabels[g.Kind]), text: g.Text, causes: []string{locationOf(g.Object)},
+			})
+		}
+	}
+	return notes
+}
+
+// noteStyle returns the emphasis of a note's label.
+func noteStyle(f *changeFinding) textui.Style {
+	if f.kind <= warningNote {
+		return textui.Warning
+	}
+	return textui.Plain
+}
+
+// isRestatement reports whether a limitation only says that an input was not analyzed, and a reason or warning already says so.
+func (v *diffView) isRestatement(g result.Gap) bool {
+	concernsSomeProxies := !g.All && len(g.Proxies) > 0
+	if g.Kind != result.Unmodelled || concernsSomeProxies {
+		return false
+	}
+	name := resourceName(g.Object)
+	isReason := func(r result.DiffReason) bool { return hasMessage(r) && resourceName(r.Object) == name }
+	return effect.IsFailedDownload(g) || name != "" && slices.ContainsFunc(v.reasons, isReason)
+}

@@ -1,0 +1,146 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+)
+
+// reroutingNotes has one line for all hosts whose requests move in the same way.
+func (v *diffView) reroutingNotes() (notes []*changeFinding) {
+	moves := func(c *result.CallChange) bool {
+		changesService := c.Rerouted() && !bypassesGateway(c)
+		return !c.Admitted() && (changesService || isReweighted(c) && !v.isBlockedByRequests())
+	}
+	sameMove := func(c *result.CallChange) string {
+		if c.Rerouted() {
+			return " will go to a different service: " + destinationsText(&c.After, "") + ", instead of " + destinationsText(&c.Before, "")
+		}
+		service := hostOfCall(c)
+		if services := distinct(mapped(c.After.AnsweredBy, func(a result.Answer) string { return a.Service })); len(services) == 1 {
+			service = services[0]
+		}
+		return ": " + destinationsText(&c.After, service) + ", instead of " + destinationsText(&c.Before, service)
+	}
+	for _, calls := range groupBy(v.worstFirst(moves), sameMove) {
+		note := &changeFinding{kind: reroutingNote, subjects: v.targetsOf(calls), causes: v.editedFiles(calls)}
+		note.text = "The traffic split changes for " + listText(note.subjects, namedClients) + sameMove(calls[0])
+		if calls[0].Rerouted() {
+			note.text = "Requests to " + listText(note.subjects, namedClients) + sameMove(calls[0])
+			note.isAlert = !v.endangersRequests()
+		}
+		notes = append(notes, note)
+	}
+	return matchingFirst(notes, func(f *changeFinding) bool { return f.isAlert })
+}
+
+// destinationsText lists the backends of a request with their shares. It names the subsets of one service without that service.
+func destinationsText(o *result.Outcome, service string) string {
+	if len(o.AnsweredBy) == 0 {
+		return o.Text
+	}
+	return strings.Join(mapped(o.AnsweredBy, func(a result.Answer) string {
+		name := fmt.Sprintf("%s:%d", withoutClusterDomain(a.Service), a.Port)
+		switch {
+		case a.Subset != "" && a.Service == service:
+			name = a.Subset
+		case a.Subset != "":
+			name += " subset " + a.Subset
+		}
+		if service == "" && len(o.AnsweredBy) == 1 || a.Weight == 0 {
+			return name
+		}
+		return fmt.Sprintf("%.3g%% to %s", 100*a.Weight, name)
+	}), " and ")
+}
+
+// newRouteNotes has the requests that start to work, or that gain a route. It omits the hosts that another note has.
+func (v *diffView) newRouteNotes() (notes []*changeFinding) {
+	isStated := map[string]bool{"*": true}
+	for _, c := range v.worstFirst((*result.CallChange).Admitted) {
+		isStated[hostOfCall(c)] = true
+	}
+	for _, w := range v.Warnings {
+		for host := range strings.FieldsSeq(strings.ReplaceAll(w.At, ",", " ")) {
+			isStated[host] = true
+		}
+	}
+	isNew := func(c *result.CallChange) bool {
+		gainsRoute := c.Fate == result.CallElsewhere && !c.Rerouted() && !isReweighted(c)
+		return (c.Fate == result.CallWorks || gainsRoute) && !isStated[hostOfCall(c)]
+	}
+	opening := func(calls []*result.CallChange) string {
+		switch clients := v.clientNames(calls); {
+		case calls[0].ToAssumedService:
+			return "Requests are now routed to a Service that the input lacks, for "
+		case calls[0].Fate == result.CallElsewhere:
+			return "The mesh now routes the passthrough traffic from " + clients + " to "
+		default:
+			return "Requests from " + clients + " now succeed for "
+		}
+	}
+	for _, hosts := range groupBy(v.byHost(isNew), opening) {
+		calls := slices.Concat(hosts...)
+		targets := listText(v.targetsOf(calls), diffWorkloads)
+		notes = append(notes, &changeFinding{kind: newRouteNote, text: opening(hosts[0]), variants: []variant{{text: targets}}})
+	}
+	return notes
+}
+
+// fieldNames has the reviewed fields whose paths need words.
+var fieldNames = map[string]string{"timeout": "The timeout changes", "retries.attempts": "Retries change"}
+
+// editNotes has one line for each edit of a timeout, retry or rewrite, however many resources have it.
+func (v *diffView) editNotes() (notes []*changeFinding) {
+	type edit struct {
+		text  string
+		input *result.Input
+	}
+	var edits []edit
+	for _, kind := range reviewedFields {
+		for in, f := range v.editsOf(kind) {
+			field := strings.TrimPrefix(f.Path[strings.LastIndexByte(f.Path, ']')+1:], ".")
+			subject := cmp.Or(fieldNames[field], "The field "+field+" changes")
+			edits = append(edits, edit{subject + " from " + valueText(f.Before) + " to " + valueText(f.After) + " in ", in})
+		}
+	}
+	for _, alike := range groupBy(edits, func(e edit) string { return e.text + e.input.Ref().Kind }) {
+		names := distinct(mapped(alike, func(e edit) string { return refName(e.input.Ref()) }))
+		kind, _, _ := strings.Cut(alike[0].input.Ref().Kind, ".")
+		where := names[0]
+		if len(names) > 1 {
+			where = withCommas(len(names)) + " " + plural(kind)
+		}
+		notes = append(notes, &changeFinding{
+			kind: editNote, text: alike[0].text, identity: kind, variants: []variant{{text: where}},
+			causes: distinct(mapped(alike, func(e edit) string { return e.input.Ref().Source.File })),
+		})
+	}
+	return notes
+}
+
+// orderNotes says which resources drop traffic if they are applied in the wrong order.
+func (v *diffView) orderNotes() []*changeFinding {
+	if len(v.Order.Hazards) == 0 || v.Order.Unsafe != "" {
+		return nil
+	}
+	first := v.Order.Hazards[0]
+	text := "To avoid a short outage, " + stepText(v.inputs[first.First]) + " before you " + stepText(v.inputs[first.Then])
+	if rest := len(v.Order.Hazards) - 1; rest > 0 {
+		text += ". For " + count(rest, "more constraint", "more constraints") + " and the complete order, use --all"
+	}
+	return []*changeFinding{{kind: editNote, text: text}}
+}
+
+// unusedNotes names the hosts whose requests would fail if any client sent them.
+func (v *diffView) unusedNotes() []*changeFinding {
+	calls := v.worstFirst(func(c *result.CallChange) bool { return c.Fate == result.CallUncalled && hostOfCall(c) != "*" })
+	if len(calls) == 0 {
+		return nil
+	}
+	const text = "Some requests would now fail, but no client is known to send them: "
+	return []*changeFinding{{kind: unusedNote, text: text, variants: []variant{{text: listText(v.targetsOf(calls), diffWorkloads)}}}}
+}

@@ -1,0 +1,196 @@
+package report
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
+)
+
+// findingsText prints the list of findings as the text report without --all.
+type findingsText struct {
+	*textui.Printer
+	*findingList
+	o DiffOptions
+}
+
+func (t *findingsText) print() {
+	problems, omitted := split(t.problems, visibleFindings)
+	for i, block := range blocksOf(problems) {
+		if i > 0 {
+			t.Blank()
+		}
+		t.block(block)
+	}
+	if len(omitted) > 0 {
+		t.Blank()
+		t.Text(t.omittedProblemsText(omitted))
+	}
+	t.printOutcomes()
+	if len(problems) == 0 {
+		t.printNotes()
+	}
+	t.proxies()
+	t.repairs()
+	t.examples(problems)
+	if len(problems) > 0 && len(t.notes) > 0 {
+		t.Blank()
+		t.printNotes()
+	}
+	t.matchedParts()
+	for _, offer := range t.acceptOffers() {
+		t.Blank()
+		t.Text(offer.acceptSentence())
+		t.Indent().Indent().Shell(offer.command)
+	}
+	t.pointToAll()
+}
+
+func (t *findingsText) writer(v *diffView) *diffWriter {
+	return &diffWriter{Printer: t.Printer, o: t.o, view: v, suffix: t.in(v), written: map[string]bool{}}
+}
+
+func (t *findingsText) block(block findingBlock) {
+	for i, f := range block {
+		label, text := t.headline(f)
+		t.Headline(f.style, label, text)
+		if label, cause := block.cause(i); label != "" {
+			t.cause(label, cause)
+			t.Indent().Notes(f.details...)
+		}
+	}
+	t.writer(block[0].view).step(block[0].next)
+}
+
+func (t *findingsText) cause(label, text string) {
+	if text != "" {
+		t.Headline(textui.Bold, label, text)
+	}
+}
+
+// printOutcomes writes the environments without a problem. A single one also counts its proxies.
+func (t *findingsText) printOutcomes() {
+	for _, f := range t.outcomes {
+		label, text := t.headline(f)
+		if len(t.views) == 1 && !f.isNoDifference() {
+			text = joinSentences(text, proxyCounts(f.view.Unaccepted()).sentences())
+		}
+		t.Headline(f.style, label, text)
+	}
+	if len(t.problems) == 0 {
+		t.cause(findingBlock(t.outcomes[:1]).cause(0))
+		t.writer(t.outcomes[0].view).step(t.outcomes[0].next)
+	}
+}
+
+func (t *findingsText) printNotes() {
+	notes, omitted := split(t.notes, visibleNotes)
+	for _, f := range notes {
+		if f.label == "" {
+			t.Item(noteStyle(f), "-", t.line(f))
+		} else {
+			t.Headline(noteStyle(f), f.label, t.line(f))
+		}
+	}
+	if len(omitted) > 0 {
+		t.Item(textui.Plain, "-", omittedNotesText(omitted))
+	}
+}
+
+// proxies writes the rows of the first environment whose proxies differ, and one line for each other.
+func (t *findingsText) proxies() {
+	resized := t.resized()
+	if len(resized) == 0 {
+		return
+	}
+	first := t.writer(resized[0])
+	if t.o.Type != "" {
+		first.view = viewOf(OnlyType(first.view.Diff, t.o.Type))
+	}
+	if cause, isShared := first.view.only(nil).cause(); isShared {
+		first.sharedCause = cause
+	}
+	if first.view.differenceIsVerdict() {
+		first.proxies()
+	} else {
+		first.proxySummary()
+	}
+	for i, v := range resized {
+		if i > 0 {
+			size := strings.TrimPrefix(v.sizeHeading(), "Proxy configuration: ")
+			t.Indent().Text("In " + v.Environment + ": " + joinSentences(endSentence(size), proxyCounts(v.Diff).sentences()))
+		}
+		if budget := budgetText(v.Diff); budget != "" && !v.isBlockedByRequests() {
+			t.Indent().Headline(textui.Info, "Budget"+t.in(v)+":", budget)
+		}
+	}
+}
+
+func (t *findingsText) repairs() {
+	t.writer(t.views[0]).patch(t.patch())
+	fixes, omitted := split(t.missingImports(), shownSidecarFixes)
+	printSidecarFixes(t.Printer, fixes)
+	printOmitted(t.Printer, len(omitted))
+}
+
+// examples explains the worst request of each finding whose headline cannot name all of them.
+func (t *findingsText) examples(problems []*changeFinding) {
+	for _, f := range problems {
+		if !f.hasExamples {
+			continue
+		}
+		w := t.writer(f.view)
+		for _, s := range f.view.sections() {
+			p := t.Section(s.title + w.suffix)
+			if len(s.calls) > 0 {
+				w.example(p, s)
+			}
+			for _, g := range s.groups {
+				w.accessRows(p, g)
+			}
+		}
+	}
+}
+
+// matchedParts writes the parts of --all whose conditions match, each for the first such environment.
+func (t *findingsText) matchedParts() {
+	matches := func(condition string) func(*diffView) bool {
+		return func(v *diffView) bool { return v.matchesCondition(condition) || v.differenceIsVerdict() }
+	}
+	for _, part := range []struct {
+		applies func(*diffView) bool
+		write   func(*diffWriter)
+	}{
+		{(*diffView).needsRemedy, (*diffWriter).growth},
+		{matches("finding"), (*diffWriter).newFindings},
+		{matches("memory"), (*diffWriter).memory},
+		{matches("unsafe-order"), (*diffWriter).order},
+		{(*diffView).differenceIsVerdict, (*diffWriter).push},
+		{(*diffView).differenceIsVerdict, (*diffWriter).silent},
+	} {
+		if i := slices.IndexFunc(t.views, part.applies); i >= 0 {
+			part.write(t.writer(t.views[i]))
+		}
+	}
+}
+
+// pointToAll ends a report that omits details. It counts the unread inputs, because nothing else mentions them.
+func (t *findingsText) pointToAll() {
+	v := t.views[0]
+	unread := v.unanalyzedInputs()
+	if len(t.problems)+len(t.resized())+unread == 0 {
+		return
+	}
+	text := "For all details, use --all."
+	if unread > 0 {
+		text = count(unread, "unchanged input was", "unchanged inputs were") + " not fully analyzed" + t.in(v) + ". " + text
+	}
+	t.Text(text)
+}
+
+// differenceIsVerdict reports a comparison without conditions, in which no request is in danger. Its proxy changes keep their details.
+func (v *diffView) differenceIsVerdict() bool {
+	hasCondition := slices.ContainsFunc(v.Gates, func(g result.Gate) bool { return g.Condition != "never" })
+	return !hasCondition && !v.endangersRequests()
+}
