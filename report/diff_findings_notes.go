@@ -110,8 +110,8 @@ func (v *diffView) alertNotes(problems []*changeFinding) (notes []*changeFinding
 	if changesSourceRanges(v.Diff) {
 		add(sourceRangesText, nil)
 	}
-	if v.Order.Unsafe != "" {
-		add(unsafeOrderText, nil)
+	if v.Order.Unsafe != "" && !v.matchesCondition("unsafe-order") {
+		add(unsafeOrderText+": "+strings.TrimSuffix(v.Order.Unsafe, "."), nil)
 	}
 	if len(v.UncheckedFiles) > 0 && len(problems) == 0 { // a warning names the files too
 		add(uncheckedFilesText(v.UncheckedFiles), nil)
@@ -201,7 +201,17 @@ func (v *diffView) acceptedNotes() (notes []*changeFinding) {
 				described = append(described, v.oneLine(c)...)
 			}
 		}
-		results := effect.Unmatched(accepted.results, described, strings.Clone)
+		var unread []string
+		for _, u := range allUnread(v.Diagnostics, v.Gaps) {
+			if u.accepted != nil && u.accepted.Source.File == accepted.Source.File && u.source.File != "" {
+				unread = append(unread, u.source.File)
+				described = append(described, acceptedUnreadText(u))
+			}
+		}
+		results := slices.DeleteFunc(slices.Clone(accepted.results), func(text string) bool { return slices.Contains(described, text) })
+		if len(unread) > 0 {
+			results = append(results, "what was not analyzed in "+listText(distinct(unread), namedClients))
+		}
 		if len(calls) > 0 {
 			results = slices.Insert(results, 0, "requests to "+listText(v.targetsOf(calls), diffTargets)+resultText(calls))
 		}

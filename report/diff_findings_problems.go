@@ -105,11 +105,20 @@ func (v *diffView) rejectionProblems() []*changeFinding {
 		return nil
 	}
 	f := &changeFinding{label: breakingLabel, text: rejectionText, decides: true, next: nextStep{text: correctRejected}}
+	f.causes = v.sharedCauseText()
 	if i := slices.IndexFunc(v.Findings.New, func(f result.Finding) bool { return f.Rule == ruleOfRejections }); i >= 0 {
 		f.explainWith(&v.Findings.New[i])
 		f.details = slices.Insert(f.details, 0, textui.Note{Label: detailLabel, Text: v.Findings.New[i].Message})
 	}
 	return []*changeFinding{f}
+}
+
+// sharedCauseText has at most one text, for the edit that causes every change.
+func (v *diffView) sharedCauseText() []string {
+	if in := v.sharedCause(); in != nil {
+		return []string{v.only(nil).editsText([]string{in.ID}, "")}
+	}
+	return nil
 }
 
 // explainWith makes a lint finding the cause of a problem.
@@ -140,9 +149,7 @@ func (v *diffView) conditionProblems(r result.DiffReason, requests *[]*changeFin
 		}
 	}
 	f := &changeFinding{label: failedLabel, decides: true, next: v.conditionStep(r.Condition), subjects: []string{"--fail-on " + r.Condition}}
-	if in := v.sharedCause(); in != nil {
-		f.causes = []string{v.only(nil).editsText([]string{in.ID}, "")}
-	}
+	f.causes = v.sharedCauseText()
 	f.identity = fmt.Sprint(f.causes)
 	gate := result.Gate{Condition: r.Condition, Reason: r.Text}
 	if i := slices.IndexFunc(v.Gates, func(g result.Gate) bool { return g.Condition == r.Condition }); i >= 0 {
@@ -153,13 +160,13 @@ func (v *diffView) conditionProblems(r result.DiffReason, requests *[]*changeFin
 		f.variants = []variant{{text: sizeGateText(v.Diff, &gate)}}
 	case strings.HasPrefix(r.Condition, "memory>"):
 		f.text = "proxy memory grows by more than --fail-on " + r.Condition + " allows"
-		f.variants = []variant{{text: " (" + gate.Reason + ")"}}
+		f.variants = []variant{{text: " (" + strings.TrimSuffix(gate.Reason, ".") + ")"}}
 	case r.Condition == "finding" && len(v.Findings.New) > 0:
 		f.text = newFindingText(&v.Findings.New[0], len(v.Findings.New)-1) // the first is the most severe
 		f.explainWith(&v.Findings.New[0])
 	default:
 		f.text = "the change matches --fail-on " + r.Condition
-		f.variants = []variant{{text: " (" + gate.Reason + ")"}}
+		f.variants = []variant{{text: " (" + strings.TrimSuffix(gate.Reason, ".") + ")"}}
 	}
 	if limitsSize(gate) && v.LargeGrowth != nil && !slices.ContainsFunc(earlier, func(f *changeFinding) bool { return f.statesGrowth }) {
 		f.variants[0].text += ". " + upperFirst(v.sizeText(v.LargeGrowth, "grows"))
@@ -185,8 +192,10 @@ func (v *diffView) lossProblems() (list []*changeFinding) {
 				ids = append(ids, gone.Inputs...)
 			}
 		}
-		cause, _ := v.only(nil).cause()
-		f.causes = []string{cmp.Or(v.only(nil).editsText(distinct(ids), " or "), cause)}
+		f.causes = v.sharedCauseText()
+		if len(ids) > 0 {
+			f.causes = []string{v.only(nil).editsText(distinct(ids), " or ")}
+		}
 		list = append(list, f)
 	}
 	return list
@@ -242,7 +251,7 @@ func (v *diffView) messageProblems(first result.DiffReason) (list []*changeFindi
 		}
 		f.causes = distinct(mapped(alike, func(m message) string { return locationOf(m.gap.Object) }))
 		if in := v.sharedCause(); in != nil && len(alike) == 1 && (in.Ref() == g.Object || f.causes[0] == "") {
-			f.causes = []string{v.only(nil).editsText([]string{in.ID}, "")}
+			f.causes = v.sharedCauseText()
 		}
 		list = append(list, f)
 	}

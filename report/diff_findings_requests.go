@@ -276,7 +276,8 @@ func (v *diffView) targetWithClients(calls []*result.CallChange) string {
 
 // clientNames describes the clients of some requests, without pod counts.
 func (v *diffView) clientNames(calls []*result.CallChange) string {
-	var names []string
+	var names, exceptions []string
+	hasAll := false // apart from the exceptions
 	for _, c := range calls {
 		switch group := v.clients[c.ClientGroup]; {
 		case isViaGateway(c) || c.From.Kind == result.Router && c.From.Name == "":
@@ -289,13 +290,21 @@ func (v *diffView) clientNames(calls []*result.CallChange) string {
 			names = append(names, v.exampleClient(c))
 		case len(group.Clients) <= namedHosts:
 			names = append(names, group.Clients...)
-		case len(group.Except) > 0:
-			names = append(names, "every workload except "+strings.Join(group.Except, ", "))
-		case slices.Contains(group.Patterns, "*"):
-			names = append(names, "every workload")
+		case len(group.Except) > 0 || slices.Contains(group.Patterns, "*"):
+			if !hasAll {
+				exceptions = slices.Clone(group.Except)
+			}
+			exceptions = slices.DeleteFunc(exceptions, func(name string) bool { return !slices.Contains(group.Except, name) })
+			hasAll = true
 		default:
 			names = append(names, group.Patterns...)
 		}
 	}
-	return listText(distinct(names), namedClients)
+	if !hasAll {
+		return listText(distinct(names), namedClients)
+	}
+	exceptions = slices.DeleteFunc(exceptions, func(name string) bool { return slices.Contains(names, name) })
+	others := slices.DeleteFunc(distinct(names), func(name string) bool { return strings.Contains(name, "/") }) // not workloads
+	all := strings.TrimSuffix("every workload except "+strings.Join(exceptions, ", "), " except ")
+	return strings.Join(append(others, all), " and ")
 }

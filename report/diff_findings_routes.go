@@ -137,7 +137,9 @@ func (v *diffView) orderNotes() []*changeFinding {
 
 // unusedNotes names the hosts whose requests would fail if any client sent them.
 func (v *diffView) unusedNotes() []*changeFinding {
-	calls := v.worstFirst(func(c *result.CallChange) bool { return c.Fate == result.CallUncalled && hostOfCall(c) != "*" })
+	calls := v.worstFirst(func(c *result.CallChange) bool {
+		return c.Fate == result.CallUncalled && hostOfCall(c) != "*" && !bypassesGateway(c)
+	})
 	if len(calls) == 0 {
 		return nil
 	}

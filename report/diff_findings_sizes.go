@@ -18,7 +18,8 @@ const commentRows = 8
 // resized returns the environments whose proxies differ. Sizes are never merged.
 func (l *findingList) resized() []*diffView {
 	return slices.DeleteFunc(slices.Clone(l.views), func(v *diffView) bool {
-		return len(v.Groups)+len(v.Gone)+len(v.New)+len(v.RevisionMoves)+len(v.Changes) == 0
+		s := v.Summary
+		return s.Changed+s.Added+s.Removed+len(v.Groups)+len(v.RevisionMoves)+len(v.Changes)+len(v.Gone)+len(v.New) == 0
 	})
 }
 

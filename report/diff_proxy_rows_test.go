@@ -8,12 +8,12 @@ import (
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
-func TestSizeWithoutAChangedProxyIsFolded(t *testing.T) {
+func TestSizeWithoutAChangedProxyIsOmitted(t *testing.T) {
 	d := &result.Diff{Result: result.GatePassed, Gates: []result.Gate{{Condition: "lost", Result: result.GatePassed}}}
 	d.Summary = result.DiffSummary{Proxies: 2, Istiod: result.Growth{Base: 1000, Head: 1012}}
 	var out strings.Builder
 	err := report.Diff(&out, d, report.DiffOptions{})
-	want := "No difference for 2 proxies.\n\nNot shown (use --all to list): size change (+12 B).\n"
+	want := "No difference for 2 proxies.\n"
 	if err != nil || out.String() != want {
 		t.Errorf("got %q, %v, want %q", &out, err, want)
 	}

@@ -208,6 +208,13 @@ func TestMarkdownLimit(t *testing.T) {
 	if err := report.DiffMarkdown(&out, d); err != nil {
 		t.Fatal(err)
 	}
+	if words := len(strings.Fields(out.String())); words > 600 {
+		t.Errorf("%d words", words)
+	}
+	out.Reset()
+	if err := report.DiffMarkdownAll(&out, d); err != nil {
+		t.Fatal(err)
+	}
 	text := out.String()
 	if len(text) > 65536 {
 		t.Errorf("%d bytes", len(text))
@@ -354,7 +361,7 @@ func TestVerdict(t *testing.T) {
 	} {
 		d, want := &result.Diff{Summary: c.summary}, c.verdict+"\n"
 		if c.size != "" {
-			want += "\nProxy configuration: " + c.size + "\n"
+			want += "\nProxy configuration: " + c.size + "\nFor all details, use --all.\n"
 		}
 		var out bytes.Buffer
 		if err := report.Diff(&out, d, report.DiffOptions{Width: 200}); err != nil || out.String() != want || report.Verdict(d) != c.verdict {
@@ -436,7 +443,10 @@ func TestMarkdownLinks(t *testing.T) {
 	if err := report.DiffMarkdown(&out, d); err != nil {
 		t.Fatal(err)
 	}
-	_, list, _ := strings.Cut(out.String(), "\n- ")
+	_, list, found := strings.Cut(out.String(), "could not be read")
+	if !found {
+		t.Fatal(&out)
+	}
 	for _, markup := range []string{"www.", "://", " [a]", " ![", "@team", "<b>", "repo#", " `c"} {
 		if strings.Contains(list, markup) {
 			t.Errorf("%q in %s", markup, list)

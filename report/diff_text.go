@@ -54,6 +54,9 @@ func (t *findingsText) writer(v *diffView) *diffWriter {
 func (t *findingsText) block(block findingBlock) {
 	for i, f := range block {
 		label, text := t.headline(f)
+		if label == textui.Incomplete && f != t.problems[0] && t.IsIncomplete() { // that label appears once
+			label = "Also:"
+		}
 		t.Headline(f.style, label, text)
 		if label, cause := block.cause(i); label != "" {
 			t.cause(label, cause)
@@ -85,7 +88,10 @@ func (t *findingsText) printOutcomes() {
 }
 
 func (t *findingsText) printNotes() {
-	notes, omitted := split(t.notes, visibleNotes)
+	hasSection := func(f *changeFinding) bool {
+		return f.kind == lintNote && len(t.views) == 1 && matchesPart("finding")(f.view)
+	}
+	notes, omitted := split(slices.DeleteFunc(slices.Clone(t.notes), hasSection), visibleNotes)
 	for _, f := range notes {
 		if f.label == "" {
 			t.Item(noteStyle(f), "-", t.line(f))
@@ -153,19 +159,20 @@ func (t *findingsText) examples(problems []*changeFinding) {
 	}
 }
 
+func matchesPart(condition string) func(*diffView) bool {
+	return func(v *diffView) bool { return v.matchesCondition(condition) || v.differenceIsVerdict() }
+}
+
 // matchedParts writes the parts of --all whose conditions match, each for the first such environment.
 func (t *findingsText) matchedParts() {
-	matches := func(condition string) func(*diffView) bool {
-		return func(v *diffView) bool { return v.matchesCondition(condition) || v.differenceIsVerdict() }
-	}
 	for _, part := range []struct {
 		applies func(*diffView) bool
 		write   func(*diffWriter)
 	}{
 		{(*diffView).needsRemedy, (*diffWriter).growth},
-		{matches("finding"), (*diffWriter).newFindings},
-		{matches("memory"), (*diffWriter).memory},
-		{matches("unsafe-order"), (*diffWriter).order},
+		{matchesPart("finding"), (*diffWriter).newFindings},
+		{matchesPart("memory"), (*diffWriter).memory},
+		{matchesPart("unsafe-order"), (*diffWriter).order},
 		{(*diffView).differenceIsVerdict, (*diffWriter).push},
 		{(*diffView).differenceIsVerdict, (*diffWriter).silent},
 	} {

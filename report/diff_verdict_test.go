@@ -70,7 +70,7 @@ func TestHeadlineNamesHostsAndClients(t *testing.T) {
 	}
 }
 
-// The findings fill the comment, which must still say what to do.
+// However many lint findings there are, the comment must say what to do.
 func TestCommentGivesEffectCauseFixAndAcceptance(t *testing.T) {
 	const coupons = `{"match":[{"uri":{"prefix":"/coupons"}}],"route":[{"destination":{"host":"coupons"}}]}`
 	for want, fields := range map[string][]result.FieldChange{
@@ -91,7 +91,7 @@ func TestCommentGivesEffectCauseFixAndAcceptance(t *testing.T) {
 		d.Findings.New = make([]result.Finding, 10000)
 		var out strings.Builder
 		err := report.DiffMarkdown(&out, d)
-		order := `(?s)^### mesh-audit: production\s+\*\*BREAKING.*revert the edit.*Cause:.*routes.yaml:10\): ` + want + `.*--accept.*did not fit`
+		order := `(?s)^### mesh-audit: production\s+\*\*BREAKING.*Cause:.*routes.yaml:10\): ` + want + `.*revert the edit.*--accept`
 		if err != nil || !regexp.MustCompile(order).MatchString(out.String()) {
 			t.Errorf("want %s, got %v:\n%.600s", want, err, out.String())
 		}

@@ -1,12 +1,13 @@
 import { element } from "./dom";
+import { exactText } from "./patch";
 
-/** Adds a button that copies a command or a manifest. */
+/** Adds a button that copies a command, a manifest or a patch. */
 export function addCopyButton(code: Element): void {
   const button = element("button", "", "Copy");
   button.ariaLive = "polite";
   button.addEventListener("click", async () => {
     try {
-      await navigator.clipboard.writeText(code.textContent ?? "");
+      await navigator.clipboard.writeText(exactText(code));
       button.textContent = "Copied";
     } catch {
       // Browsers withhold the clipboard from pages that are served over HTTP or in a sandbox.

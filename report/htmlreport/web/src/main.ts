@@ -6,6 +6,7 @@ import type { Chart } from "./data";
 import { element } from "./dom";
 import { drawGraph } from "./graph";
 import { enhanceFindings, enhanceTable } from "./lists";
+import { copyExactly } from "./patch";
 import { expandForPrint } from "./print";
 import { addSaveButton } from "./save";
 import { drawSizeMatrix } from "./sizes";
@@ -42,6 +43,7 @@ function mountChart(data: Element): void {
 }
 
 document.querySelectorAll(".code").forEach(addCopyButton);
+document.querySelectorAll(".patch .code").forEach(copyExactly);
 document.querySelectorAll(".table").forEach(enhanceTable);
 document.querySelectorAll(".findings").forEach(enhanceFindings);
 expandForPrint();

@@ -1,6 +1,6 @@
 // Generates reports with the built plugin and opens them in Chromium.
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
@@ -31,6 +31,20 @@ export function save(name: string, content: string): string {
   mkdirSync(dirname(file), { recursive: true });
   writeFileSync(file, content);
   return file;
+}
+
+/** Commits files to a new Git repository, and returns its path. */
+export function repository(name: string, files: Record<string, string>): string {
+  for (const [path, content] of Object.entries(files)) save(join(name, path), content);
+  const root = join(directory, name);
+  const settings = ["-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "core.autocrlf=false"];
+  for (const args of [
+    ["init", "-q"],
+    ["add", "-A"],
+    ["commit", "-qm", "base"],
+  ])
+    execFileSync("git", [...settings, ...args], { cwd: root });
+  return root;
 }
 
 export function report(format: string, args: string[], cwd?: string): string {

@@ -1,9 +1,7 @@
 // Checks the pages of failed checks: several environments, and a budget.
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
-import { dirname } from "node:path";
 import { test } from "node:test";
-import { application, manifest, open, report, save, screenshot } from "./harness.ts";
+import { application, manifest, open, report, repository, save, screenshot } from "./harness.ts";
 
 const mesh = application("shop", "web") + application("shop", "cart") + application("data", "db");
 const entries = (n: number) =>
@@ -16,16 +14,11 @@ const entries = (n: number) =>
 
 /** Returns a repository whose change exceeds the budget in prod, and replaces the mesh of staging. */
 function twoRedEnvironments(name: string, staging: string): string {
-  const root = dirname(
-    save(`${name}/.mesh-audit.yaml`, "environments: {prod: prod, staging: staging}\ninject: all\nfail-on: [lost, size>40kB]\n"),
-  );
-  save(`${name}/prod/mesh.json`, mesh + entries(1));
-  save(`${name}/staging/mesh.json`, mesh);
-  const git = (...args: string[]) =>
-    execFileSync("git", ["-c", "user.name=test", "-c", "user.email=test@example.com", ...args], { cwd: root });
-  git("init", "-q");
-  git("add", "-A");
-  git("commit", "-qm", "base");
+  const root = repository(name, {
+    ".mesh-audit.yaml": "environments: {prod: prod, staging: staging}\ninject: all\nfail-on: [lost, size>40kB]\n",
+    "prod/mesh.json": mesh + entries(1),
+    "staging/mesh.json": mesh,
+  });
   save(`${name}/prod/mesh.json`, mesh + entries(40));
   save(`${name}/staging/mesh.json`, staging);
   return root;
@@ -36,13 +29,13 @@ test("each red environment has its own next step, cards and link to its changes"
   const page = await open(t, report("html", ["diff", "--base", "HEAD"], root));
   await screenshot(page, "two-red-environments");
   assert.match(await page.title(), /^mesh-audit diff: (prod: FAILED, staging: BREAKING|staging: BREAKING, prod: FAILED)$/);
-  const [first = "", second = ""] = (await page.locator("header").innerText())
-    .split(/^(?=(?:prod|staging): (?:BREAKING|FAILED))/m)
-    .slice(1);
-  const [prod, staging] = first.startsWith("prod") ? [first, second] : [second, first];
-  assert.match(prod, /size>40kB.*Next: .*Hosts with new failures\s+0\s/s);
-  assert.match(staging, /Next: .*Service shop\/cart.*Hosts with new failures\s+1\s/s);
-  assert.doesNotMatch(prod, /Service shop\/cart/);
+  const blocks = (await page.locator("header").innerText()).split(/^(?=(?:prod|staging): (?:BREAKING|FAILED|\d|Of))/m);
+  const block = (start: RegExp) => blocks.find((text) => start.test(text)) ?? "";
+  assert.match(block(/^prod: FAILED/), /size>40kB.*Next: /s);
+  assert.match(block(/^staging: BREAKING/), /Next: .*Service shop\/cart/s);
+  assert.doesNotMatch(block(/^prod: FAILED/), /Service shop\/cart/);
+  assert.match(block(/^staging: (\d|Of)/), /Hosts with new failures\s+1\s/);
+  assert.doesNotMatch(block(/^prod: \d/), /Hosts with new failures/);
   const links = await page.locator(".digest a").evaluateAll((anchors) => anchors.map((a) => a.getAttribute("href")));
   assert.deepEqual(links.sort(), ["#prod-proxy-configuration", "#staging-proxy-configuration"]);
   for (const link of links) assert.equal(await page.locator(`section${link}`).count(), 1);
@@ -76,4 +69,34 @@ test("a failed budget draws the limit, and marks the workloads above it", async 
     "shop/web",
   ]);
   assert.equal(await section.locator("tbody tr", { hasText: "data/db" }).count(), 1);
+});
+
+test("a finding for two environments keeps the figures of each, and the budget that only one exceeds", async (t) => {
+  const settings = "environments: {prod: prod, staging: staging}\ninject: all\nfail-on: [lost, size>40kB]\n";
+  const root = repository("shared", { ".mesh-audit.yaml": settings, "prod/mesh.json": mesh, "staging/mesh.json": mesh });
+  const withoutCart = application("shop", "web") + application("data", "db");
+  save("shared/prod/mesh.json", withoutCart);
+  save("shared/staging/mesh.json", withoutCart + entries(40));
+  const header = await (await open(t, report("html", ["diff", "--base", "HEAD"], root))).locator("header").innerText();
+  assert.match(header, /^(prod, staging|staging, prod): BREAKING: requests to cart\.shop/m);
+  assert.match(header, /^staging: FAILED: .*size>40kB/m);
+  for (const name of ["prod", "staging"]) {
+    const sizes = /^Proxy configuration: .*$/m.exec(report("text", ["diff", "--base", "HEAD", "--environment", name], root))?.[0];
+    assert.ok(sizes && header.includes(`${name}: ${sizes}`), `${name} lacks ${sizes}`);
+  }
+});
+
+test("a new Service affects the proxies whose changes the page attributes to it", async (t) => {
+  const subsets = manifest("networking.istio.io/v1", "DestinationRule", "data", "cache", { host: "cache", subsets: [{ name: "all" }] });
+  const sides = [save("without-cache.json", mesh), save("with-cache.json", mesh + application("data", "cache") + subsets)];
+  const page = await open(t, report("html", ["diff", ...sides, "--inject", "all", "--fail-on", "lost"]));
+  // Each of the three workloads has one pod, and no Sidecar.
+  assert.equal(
+    await page
+      .locator("#changed-resources tr", { hasText: /^Service data\/cache/ })
+      .locator("td")
+      .last()
+      .innerText(),
+    "3",
+  );
 });
