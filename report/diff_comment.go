@@ -166,9 +166,16 @@ func (c *comment) cause(block findingBlock, i int) {
 	for _, note := range block[i].details {
 		text = strings.TrimPrefix(endSentence(text)+" "+textui.Sentence(note.Text), ". ")
 	}
+	if f := block[i]; f.evidence.Text != "" && isObserved(f.view.ranked[0]) { // a reader cannot find this client in the manifests
+		text = strings.TrimPrefix(endSentence(text)+" "+endSentence(f.evidence.Text), ". ")
+	}
 	if text != "" {
 		c.add("\n**" + label + "** " + c.paragraph(text) + "\n")
 	}
+}
+
+func isObserved(c *result.CallChange) bool {
+	return c.Seen && len(c.KnownClients) > 0 && !isViaGateway(c)
 }
 
 // accessRows say who loses which requests, if the headline cannot.

@@ -48,6 +48,7 @@ type changeFinding struct {
 	variants []variant     // continue the text
 	causes   []string      // the edits; for a note, only their locations
 	details  []textui.Note // the resources that decide the result
+	evidence textui.Note   // who sends the worst request; can be empty
 	next     nextStep
 	subjects []string // the hosts or files that a report names if it only counts the finding
 	identity string   // separates findings whose texts are equal
@@ -98,6 +99,14 @@ func environmentsText(names []string) string {
 		return names[0] + " and " + names[1]
 	}
 	return listText(names, namedEnvironments)
+}
+
+// detailsAndEvidence omits the evidence if an example has it.
+func (f *changeFinding) detailsAndEvidence() []textui.Note {
+	if f.hasExamples {
+		return f.details
+	}
+	return append(slices.Clone(f.details), f.evidence)
 }
 
 func (f *changeFinding) key() string {

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -44,10 +43,10 @@ func (v *diffView) accessNotes() (notes []*changeFinding) {
 			}
 		}
 		if len(limits) > 0 {
-			return text + ", " + listText(distinct(limits), 1)
+			text += ", " + listText(distinct(limits), 1)
 		}
 		if calls[0].LostProtection != "" {
-			return text + ": " + calls[0].LostProtection
+			text += ": " + calls[0].LostProtection
 		}
 		return text
 	}
@@ -99,7 +98,7 @@ func (v *diffView) alertNotes(problems []*changeFinding) (notes []*changeFinding
 		return c.Fate == result.CallPassedOn && !slices.ContainsFunc(problems, func(f *changeFinding) bool { return f.covers(c) })
 	}
 	if calls := v.worstFirst(isPassthrough); len(calls) > 0 {
-		add(v.passthroughText(calls), calls)
+		add(v.passthroughText(calls)+", without mesh routing and mTLS", calls)
 	}
 	if text := v.withoutProxyText(); text != "" && !slices.ContainsFunc(problems, func(f *changeFinding) bool { return f.statesLostProxies }) {
 		add(text, nil)
@@ -122,8 +121,7 @@ func (v *diffView) alertNotes(problems []*changeFinding) (notes []*changeFinding
 func (f *changeFinding) covers(c *result.CallChange) bool { return f.view != nil && f.view.included[c] }
 
 func (v *diffView) passthroughText(calls []*result.CallChange) string {
-	return "requests to " + namedHostsText(groupBy(calls, hostOfCall)) + " will become passthrough traffic from " + v.clientNames(calls) +
-		", without mesh routing and mTLS"
+	return "requests to " + namedHostsText(groupBy(calls, hostOfCall)) + " will become passthrough traffic from " + v.clientNames(calls)
 }
 
 // withoutProxyText is empty unless workloads lose their proxies, and that is not accepted.
@@ -216,7 +214,7 @@ func (v *diffView) acceptedNotes() (notes []*changeFinding) {
 			results = slices.Insert(results, 0, "requests to "+listText(v.targetsOf(calls), diffTargets)+resultText(calls))
 		}
 		notes = append(notes, &changeFinding{
-			kind: acceptedNote, text: "Accepted in " + accepted.Source.File + " (" + accepted.Reason + "): ",
+			kind: acceptedNote, text: "Accepted. Reason: " + accepted.title() + ". It covers: ",
 			variants: []variant{{text: strings.TrimSuffix(listText(results, namedClients), ".")}},
 		})
 	}
@@ -235,7 +233,7 @@ func (v *diffView) unknownNotes(problems []*changeFinding) (notes []*changeFindi
 		default:
 			note := &changeFinding{kind: warningNote, text: upperFirst(v.unknownText(r))}
 			if r.Kind == result.ReasonUnknownEffect {
-				note.causes = mapped(v.unknown(), func(in *result.Input) string { return cmp.Or(refText(in.Ref()), in.Text) })
+				note.causes = v.only(nil).inputTexts(v.unknown())
 			}
 			notes = append(notes, note)
 		}
@@ -252,7 +250,7 @@ func (v *diffView) unknownNotes(problems []*changeFinding) (notes []*changeFindi
 func (v *diffView) limitationNotes() (notes []*changeFinding) {
 	gaps, _ := v.concerns()
 	for _, g := range livecluster.MergeForbidden(gaps) {
-		if g.Kind != result.Assumed && !g.Beside {
+		if !g.Beside {
 			notes = append(notes, &changeFinding{
 				kind: limitationNote, label: upperFirst(gapLabels[g.Kind]), text: g.Text, causes: []string{locationOf(g.Object)},
 			})

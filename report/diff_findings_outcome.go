@@ -6,6 +6,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
+	"github.com/mesh-audit/mesh-audit/internal/results/reason"
 )
 
 const (
@@ -27,7 +28,7 @@ func (v *diffView) outcome(notes []*changeFinding, isAlone bool) *changeFinding 
 		f.style = textui.Warning
 		f.label = warningLabel
 		f.text = "no new failures"
-	case changes == 0 && isAlone:
+	case changes == 0 && (isAlone || reason.IsSettled(v.Diff, reason.NoProxiesCode)):
 		f.style = textui.Plain
 		f.label = ""
 		f.text = strings.TrimSuffix(proxyCounts(v.Unaccepted()).sentences(), ".")

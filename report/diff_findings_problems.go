@@ -9,6 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 	"github.com/mesh-audit/mesh-audit/internal/resource/livecluster"
+	"github.com/mesh-audit/mesh-audit/internal/resource/unseen"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 	"github.com/mesh-audit/mesh-audit/internal/results/reason"
 )
@@ -182,6 +183,7 @@ func (v *diffView) lossProblems() (list []*changeFinding) {
 		part := v.only(calls)
 		f := part.requestProblem(failedLabel, part.passthroughText(calls))
 		f.next = part.lostStep()
+		f.details = append(f.details, textui.Note{Label: "after", Text: calls[0].After.Text})
 		list = append(list, f)
 	}
 	if text := v.withoutProxyText(); text != "" {
@@ -280,7 +282,7 @@ func problemText(g result.Gap) string {
 
 // problemSubject starts a sentence with the resource that a problem concerns.
 func problemSubject(g result.Gap) string {
-	if g.Object.IsZero() || reason.IsDocument(g.Code) {
+	if g.Object.IsZero() || reason.IsDocument(g.Code) || g.Code == unseen.RequestsCode { // the last two name their own subjects
 		return ""
 	}
 	return "for " + cmp.Or(resourceName(g.Object), "one file") + ", "

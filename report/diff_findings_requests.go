@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -82,11 +83,28 @@ func (v *diffView) requestProblem(label, text string) *changeFinding {
 	rows := v.changedAccess(calls)
 	isSimpleLoss := len(rows) == 0 || len(rows) == 1 && rows[0].Change == result.AccessLost
 	needsMoreThanPath := len(rows) == 0 && (len(first.Call.Headers) > 0 || first.Call.Client != "" || first.SeenRequest)
-	f.hasExamples = len(f.subjects) > 1 || !isSimpleLoss || needsMoreThanPath
+	hidesPath := len(rows) == 0 && !isPlainRequest(first) && !strings.Contains(f.subjects[0], "/")
+	f.hasExamples = len(f.subjects) > 1 || !isSimpleLoss || needsMoreThanPath || hidesPath
+	f.evidence = v.evidenceOf(calls)
 	for _, row := range rows {
 		f.identity += accessChangeText(row, unlimited)
 	}
 	return f
+}
+
+// evidenceOf says who sends the worst of some requests. It is empty if the headline or the cause does.
+func (v *diffView) evidenceOf(calls []*result.CallChange) textui.Note {
+	switch first := *calls[0]; {
+	case isUnreachable(&first):
+	case isViaGateway(&first) && first.From.Name != "":
+		first.Callers = 1 // the number of pods can differ between environments
+		return v.clientNote(&first)
+	case len(first.KnownClients) > 0:
+		return knownClientNotes(calls[:1], 1)[0]
+	case hasNoKnownClient(calls):
+		return textui.Note{Label: "from", Text: v.clientNames(calls)}
+	}
+	return textui.Note{}
 }
 
 // changedAccess returns the rows that summarize some requests.
@@ -201,6 +219,9 @@ func (v *diffView) unreachableStatements() (s statements) {
 	for _, calls := range groupBy(v.worstFirst(isUnreachable), func(c *result.CallChange) result.DeclarationKind { return c.Declaration.Kind }) {
 		text := v.only(calls).unreachable()[0]
 		if calls[0].Declaration.Kind == result.NewDependency {
+			if len(calls) == 1 {
+				text = "the new dependency on " + hostWithPort(calls) + " cannot be reached"
+			}
 			text += " from " + v.clientNames(calls)
 		}
 		s.state(text + resultText(calls))
@@ -244,10 +265,28 @@ func (v *diffView) targetsOf(calls []*result.CallChange) (targets []string) {
 			paths = []string{""}
 		}
 		for _, path := range distinct(paths) {
-			targets = append(targets, shortHost(ofHost)+path)
+			targets = append(targets, hostWithPort(ofHost)+path)
 		}
 	}
 	return targets
+}
+
+// hostWithPort adds the ports of some requests to one host, unless they are HTTP requests to a port that exists.
+func hostWithPort(calls []*result.CallChange) string {
+	var ports []string
+	for _, c := range calls {
+		isDefault := c.Call.Port == 80 || c.Call.Port == 443
+		isConnection := c.Call.Protocol == "tcp" || c.Call.Protocol == "tls"
+		if isDefault || !isConnection && !isUnreachable(c) && c.After.Reason != "NoServicePort" {
+			return shortHost(calls)
+		}
+		ports = append(ports, strconv.Itoa(c.Call.Port))
+	}
+	ports = distinct(ports)
+	if len(ports) > 1 || hostOfCall(calls[0]) == "*" {
+		return shortHost(calls) + " on " + verb(len(ports), "port ", "ports ") + listText(ports, namedClients)
+	}
+	return shortHost(calls) + ":" + ports[0]
 }
 
 // targetWithClients is like hostWithClients, but names the clients instead of counting their pods.
@@ -267,7 +306,7 @@ func (v *diffView) targetWithClients(calls []*result.CallChange) string {
 	} else if i >= 0 {
 		clients = append(clients, "via a gateway")
 	}
-	target := shortHost(calls)
+	target := hostWithPort(calls)
 	if targets := v.targetsOf(calls); len(targets) == 1 {
 		target = targets[0]
 	}

@@ -60,7 +60,7 @@ func (t *findingsText) block(block findingBlock) {
 		t.Headline(f.style, label, text)
 		if label, cause := block.cause(i); label != "" {
 			t.cause(label, cause)
-			t.Indent().Notes(f.details...)
+			t.Indent().Notes(f.detailsAndEvidence()...)
 		}
 	}
 	t.writer(block[0].view).step(block[0].next)
@@ -128,7 +128,7 @@ func (t *findingsText) proxies() {
 			t.Indent().Text("In " + v.Environment + ": " + joinSentences(endSentence(size), proxyCounts(v.Diff).sentences()))
 		}
 		if budget := budgetText(v.Diff); budget != "" && !v.isBlockedByRequests() {
-			t.Indent().Headline(textui.Info, "Budget"+t.in(v)+":", budget)
+			t.Indent().Headline(textui.Info, "Budget:", strings.TrimSuffix(budget, ".")+t.in(v)+".")
 		}
 	}
 }
@@ -141,9 +141,11 @@ func (t *findingsText) repairs() {
 }
 
 // examples explains the worst request of each finding whose headline cannot name all of them.
+// A finding that only has other hosts than an earlier one needs none, if its headline names them.
 func (t *findingsText) examples(problems []*changeFinding) {
-	for _, f := range problems {
-		if !f.hasExamples {
+	for i, f := range problems {
+		isAlike := func(earlier *changeFinding) bool { return earlier.hasExamples && earlier.identity == f.identity }
+		if !f.hasExamples || len(f.subjects) <= namedHosts && slices.ContainsFunc(problems[:i], isAlike) {
 			continue
 		}
 		w := t.writer(f.view)
@@ -170,6 +172,7 @@ func (t *findingsText) matchedParts() {
 		write   func(*diffWriter)
 	}{
 		{(*diffView).needsRemedy, (*diffWriter).growth},
+		{func(v *diffView) bool { return v.matchesCondition("any") }, (*diffWriter).oneSidedProxies},
 		{matchesPart("finding"), (*diffWriter).newFindings},
 		{matchesPart("memory"), (*diffWriter).memory},
 		{matchesPart("unsafe-order"), (*diffWriter).order},
