@@ -47,7 +47,7 @@ func TestKnativeServiceReplacesAService(t *testing.T) {
 	after := registryOnlyMesh + workerKinds["Deployment"](withEnv("URL", "http://resize.shop.svc.cluster.local"))
 	knative := customResource("serving.knative.dev/v1", "Service", "shop/resize", podTemplate(""))
 	for head, want := range map[string]bool{after: true, after + knative: false} {
-		if _, output := diffManifests(t, before, head); strings.Contains(output, "dependencies that do not work") != want {
+		if _, output := diffManifests(t, before, head); strings.Contains(output, "cannot be reached") != want {
 			t.Errorf("want an unreachable dependency: %t\n%s", want, output)
 		}
 	}

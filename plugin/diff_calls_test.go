@@ -318,7 +318,7 @@ func TestDiffCalls(t *testing.T) {
 		"a sidecar less, before a STRICT server": {
 			pair + strict, uninjected + strict,
 			`requests to srv\.a .*will fail.* 1 workload will run without a proxy.* GET http://srv\S+/ from a/web-\S+.* → connection ` +
-				`closed\S* .*because Deployment a/web .* whose pods keep running without a proxy`,
+				`closed\S* .*because Deployment a/web .* will run without a proxy: a/web`,
 		},
 		"a sidecar less, where plaintext will do": {pair, uninjected,
 			`^FAILED: 1 workload will run without a proxy\. Of 2`},

@@ -43,7 +43,11 @@ func TestDiffGateNeedsProof(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			base, head := writeMesh(t, []string{c.base}), writeMesh(t, []string{c.head})
-			status, out, errs := run(t, "diff", "--base", base, "--head", head, "--fail-on", c.condition)
+			args := []string{"diff", "--base", base, "--head", head, "--fail-on", c.condition}
+			if c.status == plugin.ExitOK { // only a matching condition shows the order by default
+				args = append(args, "--all")
+			}
+			status, out, errs := run(t, args...)
 			if status != c.status || !regexp.MustCompile(c.want).MatchString(strings.Join(strings.Fields(out), " ")) {
 				t.Errorf("got exit code %d, want %d and %s in\n%s%s", status, c.status, c.want, errs, out)
 			}

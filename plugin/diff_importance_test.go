@@ -167,31 +167,25 @@ func failureRank(c *result.CallChange) (rank int) {
 	return rank
 }
 
-var exampleLines = regexp.MustCompile(`New failures .*?(?:https?|grpc|tcp|tls)://([^/: ]+)(.*?) after: (.*)`)
+var firstHeadline = regexp.MustCompile(`^BREAKING: (?:requests|policies restrict access) to ([^/: ]+)`)
 
-func checkExample(t *testing.T, text string, d *result.Diff) {
+// checkFirstFinding requires that the report starts with the worst failure.
+func checkFirstFinding(t *testing.T, text string, d *result.Diff) {
 	t.Helper()
-	isAccess := map[int]bool{} // such requests have rows instead of an example
-	for _, row := range d.Access {
-		for _, i := range row.Calls {
-			isAccess[i] = true
-		}
-	}
-	example := exampleLines.FindStringSubmatch(text)
+	headline := firstHeadline.FindStringSubmatch(text)
 	highest, shown := -1, -1
 	for i := range d.Calls {
 		c := &d.Calls[i]
-		if c.Fate != result.CallFails || isAccess[i] {
+		if c.Fate != result.CallFails {
 			continue
 		}
 		highest = max(highest, failureRank(c))
-		client := c.From.Namespace + "/" + c.From.Workload
-		if example != nil && example[1] == c.Call.Host && strings.Contains(example[2], client) && strings.HasPrefix(example[3], c.After.Text) {
+		if headline != nil && headline[1] == strings.TrimSuffix(c.Host, ".svc.cluster.local") {
 			shown = max(shown, failureRank(c))
 		}
 	}
 	if shown != highest {
-		t.Errorf("the example has rank %d, want %d:\n%s", shown, highest, text)
+		t.Errorf("the first finding has rank %d, want %d:\n%s", shown, highest, text)
 	}
 	clients := exampleClients.FindStringSubmatch(text)
 	if clients != nil && clients[1] != clients[2] {
@@ -202,7 +196,7 @@ func checkExample(t *testing.T, text string, d *result.Diff) {
 var exampleClients = regexp.MustCompile(`New failures .*?client: (\S+/\S+) .*?from: (?:.*? including )??(\S+/\S+) before`)
 
 // countedEdits matches the counts of edits, but not those of resources or workloads.
-var countedEdits = regexp.MustCompile(`(?:\)|from [A-Z]\w+ \S+ [A-Z]\w+ \S+) and (\d+) more(?: [^w]|[.;])|(\d+) more cause`)
+var countedEdits = regexp.MustCompile(`(?:\)|from [A-Z]\w+ \S+ [A-Z]\w+ \S+) and (\d+) more(?: [^w]|[.;])|(\d+) more finding`)
 
 // checkCauses requires a name for the only edit that exceeds the budget. Others can be counted.
 func checkCauses(t *testing.T, text string, d *result.Diff, edits []storeEdit, alone map[storeEdit]*result.Diff) {
@@ -258,7 +252,7 @@ func TestShortReportOfSeveralEdits(t *testing.T) {
 			}
 			text := storeText(t, base, base.with(edits...), "--fail-on", storeConditions)
 			d := storeReport(t, base, base.with(edits...))
-			checkExample(t, text, d)
+			checkFirstFinding(t, text, d)
 			checkCauses(t, text, d, edits, alone)
 			if i := slices.Index(edits, narrowSidecar); i >= 0 {
 				checkSidecarFix(t, text, base.with(slices.Delete(edits, i, i+1)...))
@@ -270,12 +264,11 @@ func TestShortReportOfSeveralEdits(t *testing.T) {
 func TestFailuresHaveOneOrder(t *testing.T) {
 	base := newStore()
 	head := base.with(internalShare, unknownOutage, publicShare, knownOutage)
-	const next = `Next:\S* Correct or revert the change to Service billing/taxes \S+ Service billing/archive \S+ DestinationRule store/media`
-	expectText(t, storeText(t, base, head, "--fail-on", "lost"), next, `GET http://taxes\.billing.* client: store/site .* from: .*store/site`,
-		`Also: archive\.billing:80, media\.example:80, basket\.store:80`, `3 more causes`)
-	expectText(t, storeText(t, base, head, "--fail-on", "lost", "-o", "markdown"), next,
-		`New failures .*GET http://taxes.*GET http://archive.*<summary>2 more causes.*GET http://media.*GET http://basket`)
-	expectText(t, storeText(t, base, base.with(telemetryOutage, knownOutage), "--fail-on", "lost"), `GET http://taxes\.billing`)
+	const order = `BREAKING: requests to taxes\.billing \(used by store/site\).*Keep Service billing/taxes.* to archive\.billing.*` +
+		` to media\.example.*1 more finding, listed by --all: BREAKING \(basket\.store\)`
+	expectText(t, storeText(t, base, head, "--fail-on", "lost"), order, `client: store/site `)
+	expectText(t, storeText(t, base, head, "--fail-on", "lost", "-o", "markdown"), order)
+	expectText(t, storeText(t, base, base.with(telemetryOutage, knownOutage), "--fail-on", "lost"), `^BREAKING: requests to taxes\.billing`)
 }
 
 func TestWholeHostAndDenialComeFirst(t *testing.T) {
@@ -283,10 +276,10 @@ func TestWholeHostAndDenialComeFirst(t *testing.T) {
 		"route: [{destination: {host: archive.billing.svc.cluster.local}}]}, {route: [{destination: {host: ads}}]}]"
 	base := newStore().with(storeEdit{"VirtualService store/ads", withLegacyPath})
 	expectText(t, storeText(t, base, base.with(unknownOutage, publicOutage)),
-		`New failures .*GET http://www\.example/ .*Also: ads\.example:80/old, archive\.billing`)
+		`^BREAKING: requests to www\.example .*requests to ads\.example/old \(via a gateway\) and archive\.billing`)
 	denial := storeEdit{"AuthorizationPolicy edge/lock", "action: DENY, rules: [{to: [{operation: {hosts: ['www.example*']}}]}]"}
-	expectText(t, storeText(t, base, base.with(publicShare, denial)), `Restricted access .* New failures`)
-	expectText(t, storeText(t, base, base.with(publicOutage, storeEdits[len(storeEdits)-1])), `New failures .* Restricted access`)
+	expectText(t, storeText(t, base, base.with(publicShare, denial)), `^BREAKING: [^:]*\(403\)\. .*BREAKING: [^:]*503`)
+	expectText(t, storeText(t, base, base.with(publicOutage, storeEdits[len(storeEdits)-1])), `^BREAKING: requests to www\.example .*404.*BREAKING: [^:]*403`)
 }
 
 // The policy and the filter change the same filter chains, and so does the loss of the trace collector.
@@ -386,7 +379,7 @@ func TestAlsoOmitsPathsThatCannotMatter(t *testing.T) {
 		return storeEdit{"Gateway edge/door", fmt.Sprintf(format, port)}
 	}
 	base := newStore().with(storeEdit{"VirtualService store/www", "hosts: [www.example], " + routes})
-	expectText(t, storeText(t, base, base.with(gateway(81))), `Also: (www|media)\.example:80 Not shown`)
+	expectText(t, storeText(t, base, base.with(gateway(81))), `Also: (www|media)\.example:80 (- |If |For all)`)
 	expectText(t, storeText(t, base, base.with(storeEdit{"VirtualService store/www", ""})), `www\.example/api.*Also: www\.example:80/img`)
 }
 
@@ -438,6 +431,6 @@ func TestAssumedSidecarRepeatsNoFailure(t *testing.T) {
 	base["namespaces"] += meshtest.Namespaces("lending")
 	head := base.with(knownOutage, unknownOutage)
 	const warning = `Warning: [^(]*namespace lending \(assumed\)`
-	expectText(t, storeText(t, base, head, "--fail-on", "lost"), "!"+warning, `the same results for assumed workloads`)
+	expectText(t, storeText(t, base, head, "--fail-on", "lost"), "!"+warning, `use --all`)
 	expectText(t, storeText(t, base, head, "--fail-on", "lost", "--all"), warning)
 }

@@ -158,7 +158,11 @@ func listFindings(d *result.Diff) *findingList {
 	l.outcomes = matchingFirst(l.outcomes, func(f *changeFinding) bool { return !f.isNoDifference() })
 	l.completeOutcomes()
 	first := slices.Concat(l.problems, l.outcomes)[0]
-	first.text = endSentence(first.sentence()) + scopeText(d)
+	first.text = endSentence(first.sentence())
+	if v := l.views[0]; len(l.views) == 1 && len(l.problems) > 0 && len(l.resized()) == 0 && !v.endangersRequests() {
+		first.text = joinSentences(first.text, proxyCounts(v.Unaccepted()).sentences()) // nothing else says that no proxy differs
+	}
+	first.text += scopeText(d)
 	first.variants = nil
 	return l
 }

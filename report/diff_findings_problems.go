@@ -159,6 +159,9 @@ func (v *diffView) conditionProblems(r result.DiffReason, requests *[]*changeFin
 	switch {
 	case limitsSize(gate):
 		f.variants = []variant{{text: sizeGateText(v.Diff, &gate)}}
+		if main, _ := v.budgetCauses(); len(main) > 0 && v.proven.ofSize.Has(main[0]) {
+			f.subjects[0] += " because of " + causeNames(v.inputsByID(main), 1)
+		}
 	case strings.HasPrefix(r.Condition, "memory>"):
 		f.text = "proxy memory grows by more than --fail-on " + r.Condition + " allows"
 		f.variants = []variant{{text: " (" + strings.TrimSuffix(gate.Reason, ".") + ")"}}

@@ -135,14 +135,24 @@ func (v *diffView) orderNotes() []*changeFinding {
 	return []*changeFinding{{kind: editNote, text: text}}
 }
 
-// unusedNotes names the hosts whose requests would fail if any client sent them.
-func (v *diffView) unusedNotes() []*changeFinding {
+// unusedNotes has the requests that would fail if any client sent them. For a policy, it says which requests those are.
+func (v *diffView) unusedNotes() (notes []*changeFinding) {
 	calls := v.worstFirst(func(c *result.CallChange) bool {
 		return c.Fate == result.CallUncalled && hostOfCall(c) != "*" && !bypassesGateway(c)
 	})
-	if len(calls) == 0 {
-		return nil
+	restriction := func(row *result.AccessChange) string {
+		return " is restricted for " + v.clientNames(v.callsOf(row)) + ", but no client is known to send the blocked requests (" +
+			v.accessSummary(row, namedClients) + ")"
 	}
-	const text = "Some requests would now fail, but no client is known to send them: "
-	return []*changeFinding{{kind: unusedNote, text: text, variants: []variant{{text: listText(v.targetsOf(calls), diffWorkloads)}}}}
+	for _, rows := range groupBy(v.changedAccess(calls), restriction) {
+		hosts := distinct(mapped(rows, func(row *result.AccessChange) string { return targetText(row.AccessTarget, true) }))
+		notes = append(notes, &changeFinding{kind: unusedNote, text: "Access to " + listText(hosts, diffWorkloads) + restriction(rows[0])})
+	}
+	if others := slices.DeleteFunc(calls, v.showsAsAccess); len(others) > 0 {
+		const text = "Some requests would now fail, but no client is known to send them: "
+		targets := listText(v.targetsOf(others), diffWorkloads)
+		notes = append(notes, &changeFinding{kind: unusedNote, text: text, variants: []variant{{text: targets}}})
+	}
+	return notes
 }
+
