@@ -13,16 +13,16 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
-// lawEdits return the manifests of one service before and after an edit. Each service is in the namespace of bookService.
-var lawEdits = []func(name string) (before, after string){
+// serviceEdits return the manifests of one service before and after an edit. Each service is in the namespace of bookService.
+var serviceEdits = []func(name string) (before, after string){
 	func(name string) (string, string) { // the Service is removed
 		return bookService(name, "localhost"), ""
 	},
 	func(name string) (string, string) { // a policy denies everything
-		return bookService(name, "localhost"), bookService(name, "localhost") + denyAll(name)
+		return bookService(name, "localhost"), bookService(name, "localhost") + closingPolicy(name)
 	},
 	func(name string) (string, string) { // that policy is removed
-		return bookService(name, "localhost") + denyAll(name), bookService(name, "localhost")
+		return bookService(name, "localhost") + closingPolicy(name), bookService(name, "localhost")
 	},
 	func(name string) (string, string) { // a new dependency is misspelled
 		return bookService(name, "localhost"), bookService(name, "no"+name+".books")
@@ -46,7 +46,7 @@ var lawEdits = []func(name string) (before, after string){
 	},
 }
 
-func denyAll(app string) string {
+func closingPolicy(app string) string {
 	return meshtest.Object("AuthorizationPolicy", "books/"+app, "selector: {matchLabels: {app: "+app+"}}")
 }
 
@@ -55,7 +55,7 @@ func routeTo(host, subset, timeout string) string {
 		"hosts: ["+host+"], http: [{timeout: "+timeout+", route: [{destination: {host: "+host+", "+subset+"}}]}]")
 }
 
-var lawEnvironments = []string{"dev", "prod", "staging"}
+var commentEnvironments = []string{"dev", "prod", "staging"}
 
 // generatedChange returns two revisions with up to ten edits, each in all environments or in one. The environments differ in their numbers of pods.
 // If copied is set, an environment "zone" has the same files as that one.
@@ -63,7 +63,7 @@ func generatedChange(seed uint64, copied string) []repository {
 	random := rand.New(rand.NewPCG(seed, 1))
 	settings := "fail-on: [lost, unreachable, size>50kB]\nenvironments:\n"
 	base := repository{"shared/namespace.yaml": meshtest.Namespaces("books")}
-	for i, name := range lawEnvironments {
+	for i, name := range commentEnvironments {
 		settings += fmt.Sprintf("  %s: {filename: [shared, %[1]s]}\n", name)
 		base[name+"/clients.yaml"] = meshtest.Workload{Name: "books/reader", Replicas: 1 + 2*i}.String()
 	}
@@ -74,15 +74,15 @@ func generatedChange(seed uint64, copied string) []repository {
 	head := repository{}
 	for i := range 2 + random.IntN(9) {
 		name := fmt.Sprintf("app%c", 'a'+i)
-		directory := slices.Concat(lawEnvironments, []string{"shared", "shared", "shared"})[random.IntN(6)]
-		before, after := lawEdits[random.IntN(len(lawEdits))](name)
+		directory := slices.Concat(commentEnvironments, []string{"shared", "shared", "shared"})[random.IntN(6)]
+		before, after := serviceEdits[random.IntN(len(serviceEdits))](name)
 		base[directory+"/"+name+".yaml"] = "# " + name + "\n" + before
 		head[directory+"/"+name+".yaml"] = "# " + name + "\n" + after
 	}
 	return []repository{base, base.with(head)}
 }
 
-func lawReport(t *testing.T, format string, args ...string) string {
+func lastCommitReport(t *testing.T, format string, args ...string) string {
 	t.Helper()
 	_, out, errs := run(t, append([]string{"diff", "--base", "HEAD~1", "-o", format}, args...)...)
 	if out == "" {
@@ -103,20 +103,20 @@ func TestCommentLaws(t *testing.T) {
 	for seed := range meshtest.Seeds(8, 60) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			commitAll(t, generatedChange(seed, "")...)
-			comment := unescaped.Replace(lawReport(t, "markdown"))
+			comment := unescaped.Replace(lastCommitReport(t, "markdown"))
 			d := &result.Diff{}
-			if err := json.Unmarshal([]byte(lawReport(t, "json")), d); err != nil {
+			if err := json.Unmarshal([]byte(lastCommitReport(t, "json")), d); err != nil {
 				t.Fatal(err)
 			}
 			for _, environment := range append([]*result.Diff{d}, d.OtherEnvironments...) {
 				checkReasonsAreVisible(t, comment, environment)
 			}
-			checkFigures(t, comment, lawReport(t, "text"), d)
+			checkFigures(t, comment, lastCommitReport(t, "text"), d)
 			if words := len(strings.Fields(patchPart.ReplaceAllString(comment, ""))); words > 600 {
 				t.Errorf("the comment has %d words", words)
 			}
-			commitAll(t, generatedChange(seed, lawEnvironments[seed%3])...)
-			withCopy := unescaped.Replace(lawReport(t, "markdown"))
+			commitAll(t, generatedChange(seed, commentEnvironments[seed%3])...)
+			withCopy := unescaped.Replace(lastCommitReport(t, "markdown"))
 			if !slices.Equal(wordsBesideEnvironments(comment), wordsBesideEnvironments(withCopy)) {
 				t.Errorf("a copy of an environment changes the findings:\n%s", withCopy)
 			}
@@ -167,7 +167,7 @@ func checkFigures(t *testing.T, comment, text string, d *result.Diff) {
 		if environment.Summary.Changed == 0 {
 			continue
 		}
-		alone := unescaped.Replace(lawReport(t, "markdown", "--environment", name))
+		alone := unescaped.Replace(lastCommitReport(t, "markdown", "--environment", name))
 		figures := sizeFigures.FindStringSubmatch(alone)
 		if figures == nil {
 			t.Fatalf("%s has no sizes:\n%s", name, alone)
@@ -181,7 +181,7 @@ func checkFigures(t *testing.T, comment, text string, d *result.Diff) {
 				t.Errorf("%s alone lacks the row %q", name, firstRow)
 			}
 		}
-		heading := regexp.MustCompile(`(?m)^Proxy configuration: (.*)`).FindStringSubmatch(lawReport(t, "text", "--environment", name))
+		heading := regexp.MustCompile(`(?m)^Proxy configuration: (.*)`).FindStringSubmatch(lastCommitReport(t, "text", "--environment", name))
 		if !strings.Contains(text, heading[1]+" in "+name+"\n") && !strings.Contains(text, "In "+name+": "+heading[1]+".") {
 			t.Errorf("the text report lacks %q for %s:\n%s", heading[0], name, text)
 		}
@@ -192,6 +192,6 @@ func checkFigures(t *testing.T, comment, text string, d *result.Diff) {
 func wordsBesideEnvironments(comment string) []string {
 	words := strings.FieldsFunc(proxyPart.ReplaceAllString(comment, ""), func(r rune) bool { return strings.ContainsRune(" \n,.:*<", r) })
 	return slices.DeleteFunc(words, func(word string) bool {
-		return slices.Contains(lawEnvironments, word) || word == "zone" || word == "in" || word == "and"
+		return slices.Contains(commentEnvironments, word) || word == "zone" || word == "in" || word == "and"
 	})
 }

@@ -174,7 +174,7 @@ func TestDiffMeaning(t *testing.T) {
 		},
 		"another image": {
 			head: edit{replace: []string{"example/ratings:v1", "example/ratings:v2"}},
-			want: []string{`No difference for 8 proxies\. Changes that leave proxy configuration the same Deployment books/ratings-v1 changed \(\S+\) `},
+			want: []string{`No difference for 8 proxies\. Changes that leave proxy configuration the same Deployment books/ratings-v1 changed \(\S+\)$`},
 			not:  []string{"Pod"},
 		},
 		"a Service removed": {
@@ -247,7 +247,7 @@ func TestDiffMeaning(t *testing.T) {
 		"a TCP port that becomes HTTP": {
 			base: ratingsPort("tcp"),
 			want: []string{
-				`No new failures`, `4 assumptions`,
+				`No new failures`, `use --all`,
 			},
 		},
 		"a database's port that becomes HTTP": {

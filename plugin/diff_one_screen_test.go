@@ -49,10 +49,10 @@ func TestShortReportShowsWhatDecides(t *testing.T) {
 		"unreachable": {
 			deskRoute("{match: [{uri: {exact: /a}}], " + toDesk + "}"),
 			deskRoute("{match: [{uri: {exact: /a}}], " + toDesk + "}, {match: [{uri: {exact: /b}}], route: [{destination: {host: gone}}]}"),
-			`Routes and dependencies that do not work.*/b.*503 NC`,
+			`the new route for desk\.books/b does not work: 503 NC`,
 		},
-		"rerouted":     {"", deskRoute("{route: [{destination: {host: shelf}}]}"), `Rerouted requests.*after: routed to shelf`},
-		"admitted":     {deskPolicy("/a"), "", `Opened access.*now allowed`},
+		"rerouted":     {"", deskRoute("{route: [{destination: {host: shelf}}]}"), `desk\.books will go to a different service: shelf`},
+		"admitted":     {deskPolicy("/a"), "", `Access to desk\.books is opened to books/desk, books/shelf`},
 		"finding":      {"", meshtest.Object("VirtualService", "books/idle", "hosts: [idle], http: [{"+toDesk+"}]"), `MA2003\].*field:`},
 		"unsafe-order": {rewrite("/v1"), rewrite("/v2"), `No order is safe`},
 		"gained":       {"", entries, `\+ cluster outbound\|5000\|\|db00.example and 39 more, listener 0.0.0.0_5000 and 39 more`},
@@ -75,7 +75,7 @@ func TestShortReportShowsWhatDecides(t *testing.T) {
 			if status != plugin.ExitYes || !regexp.MustCompile(c.want).MatchString(strings.Join(strings.Fields(out), " ")) {
 				t.Errorf("%s: exit code %d, want 1 with %s:\n%s%s", condition, status, c.want, out, errs)
 			}
-			if outage != "" && !strings.Contains(out, "GET http://old.books") {
+			if outage != "" && !strings.Contains(out, "requests to old.books") {
 				t.Errorf("%s: the outage is missing:\n%s", condition, out)
 			}
 		}
@@ -116,8 +116,8 @@ func TestExampleMatchesTheCondition(t *testing.T) {
 	base := writeMesh(t, []string{mesh + bookService("ads", "localhost") + deskRoute(toDesk)})
 	head := writeMesh(t, []string{mesh + deskRoute("{match: [{uri: {exact: /new}}], route: [{destination: {host: gone}}]}, "+toDesk)})
 	for condition, want := range map[string]string{
-		"unreachable,never": `(?s)GET http://desk\S*/new.*Also: ads\.books:80 \(from other causes\)`,
-		"lost":              `(?s)GET http://ads.*Also: desk\.books:80/new \(from other causes\)`,
+		"unreachable,never": `(?s)\ABREAKING: requests to desk\.books/new .*BREAKING: requests to ads\.books`,
+		"lost":              `(?s)\ABREAKING: requests to ads\.books .*BREAKING: requests to desk\.books/new`,
 	} {
 		_, out, errs := run(t, "diff", base, head, "--fail-on", condition)
 		if !regexp.MustCompile(want).MatchString(out) {
