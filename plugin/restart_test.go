@@ -95,7 +95,7 @@ func TestProxySettingsEqualRestartedPods(t *testing.T) {
 			}
 			pattern := "2 pods get the new proxy settings only after a restart"
 			if c.want == plugin.ExitYes {
-				pattern += ".*users.db.example.*after the pods restart"
+				pattern = "users.db.example.*after the pods restart.*" + pattern
 			}
 			expectVerdict(t, c.want, pattern, "--base", before, "-f", change)
 			expectVerdict(t, c.want, pattern, writeMesh(t, withDatabases.manifests()), writeMesh(t, after))
@@ -137,7 +137,7 @@ func TestRestartVerdicts(t *testing.T) {
 		},
 		{
 			"image triggers a harmful move", awaitingMove.with(strict).cluster(), newImage(awaitingMove), plugin.ExitYes,
-			`1 proxy moves.*the settings in which revision new differs from old \(meshConfig.outboundTrafficPolicy\)\. Every new pod`,
+			`the settings in which revision new differs from old \(meshConfig.outboundTrafficPolicy\)\. Every new pod.*1 proxy moves`,
 		},
 		{"image triggers a harmless move", awaitingMove.cluster(), newImage(awaitingMove), plugin.ExitOK, "1 proxy moves"},
 		{

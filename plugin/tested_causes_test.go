@@ -50,7 +50,7 @@ func TestCausesAreTestedForEachClient(t *testing.T) {
 				causes = append(causes, in.Ref().Kind+" "+in.Ref().Namespace+"/"+in.Ref().Name)
 			}
 		}
-		_, output := diffManifests(t, base, c.head+harmless)
+		_, output := diffManifests(t, base, c.head+harmless, "--all")
 		if !slices.Equal(causes, c.causes) || !strings.Contains(strings.Join(strings.Fields(output), " "), c.text) {
 			t.Errorf("%s: got %v, want %v and %q in\n%s", name, causes, c.causes, c.text, output)
 		}

@@ -21,6 +21,7 @@ const (
 // DiffMarkdown writes a comment for a pull request: what happens to requests, why, and what to edit.
 func DiffMarkdown(out io.Writer, d *result.Diff) error {
 	l := listFindings(d)
+	l.notes = slices.DeleteFunc(l.notes, func(f *changeFinding) bool { return f.kind == assumptionNote })
 	limits := commentLimits{problems: visibleFindings, notes: visibleNotes, rows: commentRows, words: paragraphWords}
 	for wordsIn(newComment(l, limits).findings(false)) > findingWords && limits.showFewerFindings() {
 	}

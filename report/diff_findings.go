@@ -36,6 +36,7 @@ const (
 	unusedNote
 	acceptedNote
 	limitationNote
+	assumptionNote // a comment omits it without --all
 )
 
 // changeFinding is one thing that a change does. Only its variants can have pod counts or sizes,
@@ -289,6 +290,7 @@ func omittedNotesText(omitted []*changeFinding) string {
 		accessNote: "opened access", exposureNote: "routes from outside the cluster", warningNote: "warnings", rolloutNote: "rollout effects",
 		lintNote: "lint findings", reroutingNote: "rerouted requests", newRouteNote: "new routes", editNote: "other edits",
 		unusedNote: "failures without a known client", acceptedNote: "accepted results", limitationNote: "limitations",
+		assumptionNote: "assumptions",
 	}
 	texts := mapped(groupBy(omitted, func(f *changeFinding) findingKind { return f.kind }), func(alike []*changeFinding) string {
 		if alike[0].kind > lintNote {

@@ -250,9 +250,14 @@ func (v *diffView) unknownNotes(problems []*changeFinding) (notes []*changeFindi
 func (v *diffView) limitationNotes() (notes []*changeFinding) {
 	gaps, _ := v.concerns()
 	for _, g := range livecluster.MergeForbidden(gaps) {
-		if !g.Beside {
+		isAboutSizes := g.Code == effect.UnknownPushCode || g.Beside && g.Code == "" && len(g.Proxies) > 0 // as for a certificate
+		kind := limitationNote
+		if g.Kind == result.Assumed {
+			kind = assumptionNote
+		}
+		if !isAboutSizes {
 			notes = append(notes, &changeFinding{
-				kind: limitationNote, label: upperFirst(gapLabels[g.Kind]), text: g.Text, causes: []string{locationOf(g.Object)},
+				kind: kind, label: upperFirst(gapLabels[g.Kind]), text: g.Text, causes: []string{locationOf(g.Object)},
 			})
 		}
 	}

@@ -301,7 +301,12 @@ func (v *diffView) unknownProblem(r result.DiffReason) *changeFinding {
 	case r.Kind == result.ReasonUnknownOutcome && r.Code != reason.NotTracedCode && len(calls) > 0:
 		part := v.only(calls)
 		f = part.requestProblem("", "")
-		f.details = []textui.Note{{Label: detailLabel, Text: cmp.Or(calls[0].After.Message.Problem, calls[0].After.Text)}}
+		message := calls[0].After.Message
+		text := cmp.Or(message.Problem, calls[0].After.Text)
+		if message.Explanation != "" {
+			text = endSentence(text) + " " + message.Explanation
+		}
+		f.details = slices.Insert(f.details, 0, textui.Note{Label: detailLabel, Text: text})
 	}
 	f.label = textui.Incomplete
 	f.text = v.unknownText(r)

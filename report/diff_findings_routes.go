@@ -77,7 +77,7 @@ func (v *diffView) newRouteNotes() (notes []*changeFinding) {
 		case calls[0].ToAssumedService:
 			return "Requests are now routed to a Service that the input lacks, for "
 		case calls[0].Fate == result.CallElsewhere:
-			return "The mesh now routes the passthrough traffic from " + clients + " to "
+			return "New route from " + clients + " to "
 		default:
 			return "Requests from " + clients + " now succeed for "
 		}
@@ -155,4 +155,3 @@ func (v *diffView) unusedNotes() (notes []*changeFinding) {
 	}
 	return notes
 }
-
