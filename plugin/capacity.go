@@ -1,7 +1,6 @@
 package plugin
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -28,8 +27,10 @@ with the Helm values that fix them. If the input has no istiod Deployment, the d
 Helm chart are assumed.
 
 --what-if adds a scenario. It accepts comma-separated NAME=VALUE pairs:
-  replicas, connections, endpoints  A number, or a multiplier such as x3
-  cpu-limit, memory-limit           A Kubernetes quantity, such as 2 or 4Gi
+  nodes                    A number, or a multiplier such as x3. All workloads grow with the nodes.
+  connections, endpoints   Likewise, for the proxies or the pods alone. Each overrides nodes.
+  replicas                 Likewise, for istiod's pods
+  cpu-limit, memory-limit  A Kubernetes quantity for istiod, such as 2 or 4Gi
 
 Exit codes:
   0  No result reaches the --fail-on level.
@@ -48,6 +49,9 @@ const capacityExample = `  # Check the current cluster
   # Use the measured connections and memory of each istiod pod
   kubectl mesh-audit capacity --prometheus auto
 
+  # Plan for three times the nodes
+  kubectl mesh-audit capacity --what-if nodes=x3 --demo
+
   # Plan for three times the proxies and twice the endpoints on ten istiod pods
   kubectl mesh-audit capacity --what-if connections=x3,endpoints=x2,replicas=10 --demo
 
@@ -57,7 +61,7 @@ const capacityExample = `  # Check the current cluster
   # Fail a CI job if istiod would run out of memory
   kubectl mesh-audit capacity -f manifests/ -R --fail-on will-not-fit
 
-  # Estimate the savings from proposed Sidecar resources
+  # Check the cluster with a change applied, and compare the peak before and after
   kubectl mesh-audit capacity --on live -f sidecars.yaml
 
   # Analyze a past incident
@@ -102,7 +106,7 @@ func newCapacityCommand(g *global) *cobra.Command {
 	flags := cmd.Flags()
 	addOutputFlag(cmd, &f.output, "json", "yaml", "markdown")
 	flags.StringVar(&f.whatIf, "what-if", "",
-		"Hypothetical load or istiod settings to evaluate, such as connections=x3,replicas=10 (see above)")
+		"Hypothetical load or istiod settings to evaluate, such as nodes=x3,replicas=10 (see above)")
 	f.input.acceptsOnAlone = true
 	flags.StringVar(&f.input.on, "on", "",
 		"Analyze the -f and -k manifests as if they were applied to this mesh: a snapshot file, a directory, "+
@@ -153,13 +157,18 @@ func (f *capacityFlags) run(ctx context.Context, g *global, whatIf capacity.What
 	if err != nil {
 		return err
 	}
-	in, proposal, err := f.meshes(ctx, g)
+	base, in, err := f.input.meshes(ctx, g)
 	if err != nil {
 		return err
 	}
+	g.warnOfRemoteProfile(in)
+	whatIf, err = whatIf.For(in.Snapshot)
+	if err != nil {
+		return usageError("--what-if: %w", err)
+	}
 	bar := g.newProgress()
 	question := capacity.Question{WhatIf: whatIf, Scrapes: scrapes, Monitored: monitored, Calibration: calibration}
-	answer, err := f.estimate(ctx, in, proposal, question, bar)
+	answer, err := f.estimate(ctx, base, in, question, bar)
 	bar.done()
 	if err != nil {
 		return unreadError(err)
@@ -169,7 +178,7 @@ func (f *capacityFlags) run(ctx context.Context, g *global, whatIf capacity.What
 			return err
 		}
 	}
-	answer.Gaps = append(gate.InvalidDocuments(cmp.Or(proposal, in).Diagnostics), answer.Gaps...)
+	answer.Gaps = append(gate.InvalidDocuments(in.Diagnostics), answer.Gaps...)
 	if err := f.print(g, answer); err != nil {
 		return unreadError(fmt.Errorf("cannot write the report: %w", err))
 	}
@@ -282,22 +291,18 @@ func addSizes(q *capacity.Question, in *input.Mesh, bar *progress) error {
 	return nil
 }
 
-// meshes reads the mesh that is meant, and it with the files that are proposed; nil:
-// none are.
-func (f *capacityFlags) meshes(ctx context.Context, g *global) (in, proposal *input.Mesh, err error) {
-	base, head, err := f.input.meshes(ctx, g)
-	if err != nil || base != nil {
-		return base, head, err
-	}
-	g.warnOfRemoteProfile(head)
-	return head, nil, nil
-}
-
 // estimate omits the recommendations unless the report shows them, because they cost several predictions for each cluster.
+// base is the mesh without the manifests that --on applies. It can be nil.
 func (f *capacityFlags) estimate(
-	ctx context.Context, in, proposal *input.Mesh, q capacity.Question, bar *progress,
+	ctx context.Context, base, in *input.Mesh, q capacity.Question, bar *progress,
 ) (*result.Capacity, error) {
-	if mayBeBrief := f.output == "" && !f.all && proposal == nil; mayBeBrief {
+	if base != nil {
+		q.Before = &capacity.Question{}
+		if err := addSizes(q.Before, base, bar); err != nil {
+			return nil, err
+		}
+	}
+	if mayBeBrief := f.output == "" && !f.all; mayBeBrief {
 		err := addSizes(&q, in, bar)
 		if err != nil {
 			return nil, err
@@ -307,12 +312,12 @@ func (f *capacityFlags) estimate(
 			return answer, nil
 		}
 	}
-	return estimateSavings(ctx, in, proposal, q, bar.proxies("measuring possible savings"))
+	return estimateSavings(ctx, in, q, bar.proxies("measuring possible savings"))
 }
 
-// estimateSavings audits the mesh as it is, with the proposal, and with each change that suggest proposes.
+// estimateSavings audits the mesh as it is, and with each change that suggest proposes.
 func estimateSavings(
-	ctx context.Context, in, proposal *input.Mesh, q capacity.Question, progress func(done, total int),
+	ctx context.Context, in *input.Mesh, q capacity.Question, progress func(done, total int),
 ) (*result.Capacity, error) {
 	options := audit.Options{
 		Brief: true, Sizes: true, Costs: true, Parts: true, SharedRoutes: true, Digests: true, Messages: true, Progress: progress,
@@ -324,13 +329,6 @@ func estimateSavings(
 	now := computed.Audit
 	now.Diagnostics = in.Diagnostics
 	q.Snapshot, q.Audit = in.Snapshot, now
-	if proposal != nil {
-		then, err := audit.Run(proposal.Snapshot, options)
-		if err != nil {
-			return nil, err
-		}
-		q.Others = append(q.Others, capacity.Other{Audit: then, Text: proposal.Label, Asked: true})
-	}
 	recommended, err := suggest.Recommendations(ctx, computed)
 	if err != nil {
 		return nil, err

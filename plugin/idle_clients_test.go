@@ -2,7 +2,6 @@ package plugin_test
 
 import (
 	"encoding/json"
-	"fmt"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -104,11 +103,11 @@ func TestIdleClientsAreInNoTotal(t *testing.T) {
 		if saved := -d.Summary.Istiod.Delta(); saved <= 0 || saved != suggested.Selected.Saving.Bytes {
 			t.Errorf("%s: diff saves %d bytes, but suggest %+v", kind, saved, suggested)
 		}
-		_, estimate, _ := run(t, "capacity", "--on", mesh, "-f", sidecars, "-o", "json")
-		for _, bytes := range []int64{before.Mesh.Totals.Bytes, -d.Summary.Istiod.Delta()} {
-			if !regexp.MustCompile(fmt.Sprintf(`"bytes": ?%d\b`, bytes)).MatchString(estimate) {
-				t.Errorf("%s: capacity lacks the total or saving of %d bytes:\n%s", kind, bytes, estimate)
-			}
+		var estimate result.Capacity
+		decodeReport(t, &estimate, "capacity", "--on", mesh, "-f", sidecars)
+		want := result.Growth{Base: before.Mesh.Totals.Bytes, Head: after.Mesh.Totals.Bytes}
+		if got := estimate.Istiods[0].Change.Bytes; got != want {
+			t.Errorf("%s: capacity has %+v bytes, but scope %+v", kind, got, want)
 		}
 	}
 }

@@ -100,12 +100,11 @@ func showsRecommendations(c *result.Istiod, brief bool) bool {
 	return !c.External && c.Verdict != result.NothingToJudge && (!brief || c.Scraped != nil)
 }
 
-// needsNoAction reports whether every scenario fits, and the user asked about no change or calibration.
+// needsNoAction reports whether every scenario fits, and the user asked about no scenario or calibration.
 func needsNoAction(c *result.Istiod) bool {
 	fits := c.Verdict == result.Fits || c.Verdict == result.NothingToJudge
 	notable := slices.ContainsFunc(c.Cases, func(s result.Case) bool { return s.Event || s.Beyond })
-	proposed := slices.ContainsFunc(c.Knobs, func(k result.Knob) bool { return k.Proposed })
-	return fits && !notable && !proposed && c.Calibration == nil
+	return fits && !notable && c.Calibration == nil
 }
 
 // omittedParts follows a report that omits the recommendations of a revision.
@@ -182,6 +181,9 @@ func capacityHeadline(c *result.Istiod) part {
 			break
 		}
 	}
+	if c.Change != nil {
+		p.texts = append(p.texts, capacityChangeText(c.Change))
+	}
 	for _, reason := range c.Never {
 		p.texts = append(p.texts, reason+".")
 	}
@@ -195,6 +197,16 @@ func capacityHeadline(c *result.Istiod) part {
 	}
 	p.assume(c.Assumed)
 	return p
+}
+
+func capacityChangeText(c *result.CapacityChange) string {
+	describe := func(g result.Growth, format func(int64) string) string {
+		if format(g.Base) == format(g.Head) {
+			return "stays at " + format(g.Head)
+		}
+		return "goes from " + format(g.Base) + " to " + format(g.Head)
+	}
+	return "With the change, the peak " + describe(c.Peak, memoryText) + ", and the configuration " + describe(c.Bytes, bytesText) + "."
 }
 
 func istiodLoad(c *result.Istiod) part {

@@ -55,12 +55,15 @@ type Istiod struct {
 	Load     Load     `json:"load"` // load summed over all istiod pods
 	Settings Settings `json:"settings"`
 
+	// The effect of the manifests that are applied with --on. All other fields describe the changed mesh.
+	Change *CapacityChange `json:"change,omitempty"`
+
 	// Measurements from --prometheus or --metrics, if specified.
 	Scraped *Scraped `json:"scraped,omitempty"`
 
 	Cases  []Case `json:"cases"`  // scenarios, starting with the current state
 	Enough Enough `json:"enough"` // resources that are sufficient for every scenario
-	Knobs  []Knob `json:"knobs"`  // recommendations, sorted by memory saved; a change proposed with --on comes first
+	Knobs  []Knob `json:"knobs"`  // recommendations, sorted by memory saved
 	// Conflicts are settings that work against each other.
 	Conflicts []Conflict `json:"conflicts"`
 	Reach     Reach      `json:"reach"`
@@ -76,6 +79,12 @@ type Istiod struct {
 	External bool `json:"external,omitempty"`
 }
 
+// CapacityChange compares one istiod revision before ("base") and after ("head") a change.
+type CapacityChange struct {
+	Peak  Growth `json:"peakBytes"` // the busiest pod's highest peak in the scenarios that decide the verdict
+	Bytes Growth `json:"bytes"`     // configuration size, summed over all connections
+}
+
 // Load is the work that the mesh creates for istiod.
 type Load struct {
 	Services    int   `json:"services"`
@@ -84,6 +93,8 @@ type Load struct {
 	Names       int64 `json:"clusterNames"`  // number of Envoy clusters, summed over all proxies
 	Bytes       int64 `json:"bytes"`         // configuration size, summed over all connections
 	Assignments int64 `json:"endpointBytes"` // size of the endpoint configuration (EDS), included in "bytes"
+	// Size of the other configuration that each pod adds to, such as the listeners of headless Services; included in "bytes".
+	PodBytes int64 `json:"podBytes,omitempty"`
 	// Number of pods that discoverySelectors exclude. istiod still keeps them in memory.
 	UndiscoveredPods int `json:"undiscoveredPods,omitempty"`
 	// Size of each proxy's largest endpoint (EDS) resource, summed over all connections.
@@ -193,7 +204,7 @@ type Knob struct {
 	CPU    float64 `json:"cpuSeconds"`          // CPU time saved per full push
 	Bytes  int64   `json:"bytes"`               // configuration saved over all connections
 	Needs  string  `json:"condition,omitempty"` // prerequisites and side effects of the recommendation
-	// True for the change that was proposed with --on.
+	// Never set. For the effect of manifests that are applied with --on, see "change".
 	Proposed bool `json:"proposed,omitempty"`
 }
 

@@ -17,9 +17,11 @@ import (
 type Question struct {
 	Snapshot *snapshot.Snapshot
 	Audit    *result.Audit // of all proxies of the snapshot, with the Diagnostics of its input
-	Others   []Other       // what would help, from the model
-	WhatIf   WhatIf
-	Scrapes  []Scrape // of the pods of the one istiod that is asked for; empty: their connections are even
+	// Before is the mesh without the change that Snapshot includes; nil without a change. Measurements describe that mesh.
+	Before  *Question
+	Others  []Other // what would help, from the model
+	WhatIf  WhatIf
+	Scrapes []Scrape // of the pods of the one istiod that is asked for; empty: their connections are even
 	// Monitored has the pods of all revisions, as Prometheus reports them. It replaces Scrapes.
 	Monitored []Scrape
 
@@ -28,11 +30,11 @@ type Question struct {
 
 // Other is the mesh with other objects, which change what istiod sends.
 type Other struct {
-	Audit *result.Audit
-	Many  map[string]int // how many proxies each stands for, by "namespace/name[@cluster]"; nil: for itself
-	Text  string         // what it has more
-	Needs string         // what has to hold for it; empty: nothing
-	Asked bool           // for by the user: it is told whether it helps or not
+	Audit  *result.Audit // needs only its mesh, proxies and groups
+	Scopes ScopeSizes
+	Many   map[string]int // how many proxies each stands for, by "namespace/name[@cluster]"; nil: for itself
+	Text   string         // what it has more
+	Needs  string         // what has to hold for it; empty: nothing
 }
 
 // Estimate answers for each revision, first for the one whose pods come nearest to their memory.
@@ -40,36 +42,8 @@ func Estimate(q Question) *result.Capacity {
 	out := &result.Capacity{
 		APIVersion: result.APIVersion, Kind: result.KindCapacityReport, Istiods: []result.Istiod{}, Gaps: slices.Clone(q.Audit.Gaps),
 	}
-	loads := loadsOf(q.Audit, nil)
-	others := make([]map[controlPlane]result.Load, len(q.Others))
-	for i := range q.Others {
-		others[i] = loadsOf(q.Others[i].Audit, q.Others[i].Many)
-	}
-	all := 0
-	injectedPods, plainPods := countPods(q.Snapshot)
-	for plane, l := range loads {
-		l.InjectedPods, l.PlainPods = injectedPods, plainPods
-		loads[plane] = l
-		if only := q.Snapshot.Overrides.Revision; only == "" || only == plane.revision {
-			all += l.Connections
-		}
-	}
-	for _, c := range q.Audit.Mesh.ControlPlanes {
-		if only := q.Snapshot.Overrides.Revision; only != "" && only != c.Revision {
-			continue
-		}
-		own := q
-		var replaced []Scrape
-		if len(q.Monitored) > 0 {
-			own.Scrapes, replaced = q.monitoredPodsOf(&c)
-		}
-		if c.Ref.Cluster != "" {
-			remote := *q.Snapshot.In(c.Ref.Cluster)
-			remote.Overrides = q.Snapshot.Overrides.On(remote.Overrides)
-			own.Snapshot = &remote
-		}
-		own.WhatIf.Connections = q.WhatIf.Connections.part(loads[controlPlane{c.Cluster, c.Revision}].Connections, all)
-		out.Istiods = append(out.Istiods, own.istiod(&c, loads[controlPlane{c.Cluster, c.Revision}], others, replaced))
+	for _, e := range q.istiods() {
+		out.Istiods = append(out.Istiods, e.Istiod)
 	}
 	slices.SortStableFunc(out.Istiods, func(a, b result.Istiod) int { return cmp.Compare(fullness(b.Cases), fullness(a.Cases)) })
 	if livecluster.HasExternalIstiod(q.Snapshot) {
@@ -94,19 +68,49 @@ func Estimate(q Question) *result.Capacity {
 	return out
 }
 
+// istiods estimates each selected revision.
+func (q Question) istiods() (list []*istiod) {
+	loads := loadsOf(q.Audit, ScopeSizesOf(q.Audit), nil)
+	others := make([]map[controlPlane]result.Load, len(q.Others))
+	for i := range q.Others {
+		others[i] = loadsOf(q.Others[i].Audit, q.Others[i].Scopes, q.Others[i].Many)
+	}
+	before := q.istiodsBefore()
+	all := 0
+	injectedPods, plainPods := countPods(q.Snapshot)
+	for plane, l := range loads {
+		l.InjectedPods, l.PlainPods = injectedPods, plainPods
+		loads[plane] = l
+		if only := q.Snapshot.Overrides.Revision; only == "" || only == plane.revision {
+			all += l.Connections
+		}
+	}
+	for _, c := range q.Audit.Mesh.ControlPlanes {
+		if only := q.Snapshot.Overrides.Revision; only != "" && only != c.Revision {
+			continue
+		}
+		own := q
+		var replaced []Scrape
+		if len(q.Monitored) > 0 {
+			own.Scrapes, replaced = q.monitoredPodsOf(&c)
+		}
+		if c.Ref.Cluster != "" {
+			remote := *q.Snapshot.In(c.Ref.Cluster)
+			remote.Overrides = q.Snapshot.Overrides.On(remote.Overrides)
+			own.Snapshot = &remote
+		}
+		plane := controlPlane{c.Cluster, c.Revision}
+		own.WhatIf.Connections = q.WhatIf.Connections.part(loads[plane].Connections, all)
+		list = append(list, own.istiod(&c, loads[plane], others, replaced, before[plane]))
+	}
+	return list
+}
+
 // loadsOf adds up what the proxies of each revision are sent; many is as in Other.
-func loadsOf(a *result.Audit, many map[string]int) map[controlPlane]result.Load {
+func loadsOf(a *result.Audit, scopes ScopeSizes, many map[string]int) map[controlPlane]result.Load {
 	groups := make(map[string]*result.Group, len(a.Groups))
 	for i := range a.Groups {
 		groups[a.Groups[i].ID] = &a.Groups[i]
-	}
-	largestAssignment := make(map[string]int64, len(a.Scopes))
-	for i := range a.Scopes {
-		var largest int64
-		for _, assignment := range a.Scopes[i].Resources.EDS {
-			largest = max(largest, assignment.Bytes)
-		}
-		largestAssignment[a.Scopes[i].ID] = largest
 	}
 	loads := map[controlPlane]result.Load{}
 	for _, c := range a.Mesh.ControlPlanes {
@@ -128,7 +132,8 @@ func loadsOf(a *result.Audit, many map[string]int) map[controlPlane]result.Load 
 		l.Names += int64(n * g.Counts.CDS)
 		l.Bytes += int64(n) * g.Bytes.Total
 		l.Assignments += int64(n) * g.Bytes.EDS
-		l.LargestAssignments += int64(n) * largestAssignment[g.Scope]
+		l.PodBytes += int64(n) * scopes[g.Scope].podBytes
+		l.LargestAssignments += int64(n) * scopes[g.Scope].largestAssignment
 		loads[plane] = l
 	}
 	return loads
@@ -147,6 +152,9 @@ type istiod struct {
 	exceeds string // which pod uses more memory than is predicted; empty: none
 	unseen  string // of which pods nobody said anything; empty: of none
 
+	before     *istiod // the same revision without the change; can be nil
+	configured int64   // the number of pods according to the resources, whatever was measured
+
 	replaced []Scrape // the pods that ran in the last 7 days, but no longer do
 
 	scaler  *snapshot.Scaler   // of the Deployment; nil: none
@@ -158,21 +166,24 @@ type istiod struct {
 }
 
 func (q *Question) istiod(
-	c *result.ControlPlane, load result.Load, others []map[controlPlane]result.Load, replaced []Scrape,
-) result.Istiod {
+	c *result.ControlPlane, load result.Load, others []map[controlPlane]result.Load, replaced []Scrape, before *istiod,
+) *istiod {
 	version, _ := mesh.ParseVersion(c.Version)
 	found := deploymentOf(q.Snapshot, c.Ref)
-	e := &istiod{pod: podOf(found, version, q.Snapshot), found: found, whatIf: q.WhatIf, replaced: replaced}
+	e := &istiod{pod: podOf(found, version, q.Snapshot), found: found, whatIf: q.WhatIf, replaced: replaced, before: before}
 	e.Revision, e.Version, e.Ref, e.Load, e.Calibration = c.Revision, c.Version, c.Ref, load, q.Calibration
 	e.Cluster = c.Cluster
 	e.attach(q.Snapshot)
 	e.Settings = e.pod.settings()
 	e.Settings.Replicas, e.Settings.ConnectionAge = e.replicas(), ConnectionAge(found)
 	e.Settings.MaxSurge, e.Settings.MaxUnavailable = e.strategy()
+	e.configured = e.Settings.Replicas.Value
 	if l := e.loadOf(&e.Load, 1, &e.Settings); l.quiet() < filePages {
 		e.Calibration = nil // it was fitted to another mesh
 	}
 	switch {
+	case before != nil:
+		e.adoptMeasurements()
 	case len(q.Monitored) == 0:
 		e.scraped(q.Scrapes, "--metrics")
 	case len(q.Scrapes) == 0:
@@ -181,6 +192,7 @@ func (q *Question) istiod(
 		e.scraped(q.Scrapes, "--prometheus")
 	}
 	e.cases()
+	e.Change = e.change()
 	e.Never = e.never(unreadOf(q.Audit))
 	e.Verdict = e.verdict()
 	if livecluster.HasExternalIstiod(q.Snapshot) {
@@ -207,7 +219,7 @@ func (q *Question) istiod(
 		e.Assumed = append(e.Assumed, "the default memory model applies. The calibration is NOT USED because it predicts implausibly low "+
 			"memory for this mesh. Run capacity fit with metrics from this mesh")
 	}
-	return e.Istiod
+	return e
 }
 
 // loadOf is a pod's part of a load.

@@ -42,7 +42,7 @@ func (e *istiod) event() *moment {
 	w, pods := e.whatIf, int(e.Settings.Replicas.Value)
 	m := &moment{names: [3]string{"the event", "restart in the event", "pod lost in the event"}, load: w.on(e.Load), settings: e.Settings, event: true}
 	var pending string
-	m.pods, pending = e.pod.limited(w.CPU, w.Memory).running(max(w.Replicas.of(pods), 1))
+	m.pods, pending = e.plannedPod().limited(w.CPU, w.Memory).running(max(w.Replicas.of(pods), 1))
 	if w.CPU > 0 || w.Memory > 0 {
 		changed := e.pod.limited(w.CPU, w.Memory).settings()
 		changed.Replicas, changed.ConnectionAge, changed.MaxSurge, changed.MaxUnavailable = e.Settings.Replicas, e.Settings.ConnectionAge, e.Settings.MaxSurge, e.Settings.MaxUnavailable

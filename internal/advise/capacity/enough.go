@@ -81,7 +81,7 @@ func (e *istiod) enough() result.Enough {
 	out.Pods = 1 + sort.Search(mostPods, func(n int) bool {
 		return !slices.ContainsFunc(e.with(n+1).Cases, func(c result.Case) bool { return (c.Event || e.whatIf.Memory == 0) && c.Verdict != result.Fits })
 	})
-	if run, _ := e.pod.running(out.Pods); out.Pods > mostPods || run < out.Pods {
+	if run, _ := e.plannedPod().running(out.Pods); out.Pods > mostPods || run < out.Pods {
 		out.Pods = 0
 	}
 	return out

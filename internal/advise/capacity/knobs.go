@@ -22,12 +22,14 @@ func reach(now podLoad, all *result.Load, memory float64) result.Reach {
 			return l.peak() > part*memory
 		})
 	}
-	perEndpoint := float64(all.Assignments) / float64(max(all.Connections, 1)) / float64(max(all.Endpoints, 1))
+	perEndpoint := float64(all.Assignments+all.PodBytes) / float64(max(all.Connections, 1)) / float64(max(all.Endpoints, 1))
 	endpoints := func(part float64) int {
 		l := now
 		return sort.Search(farthest, func(n int) bool {
 			l.endpoints = float64(n + 1)
-			l.largestAssignment = now.largestAssignment * l.endpoints / max(now.endpoints, 1)
+			growth := l.endpoints / max(now.endpoints, 1)
+			l.largestAssignment = now.largestAssignment * growth
+			l.undiscovered = now.undiscovered * growth
 			l.bytes = now.bytes + perEndpoint*(l.endpoints-now.endpoints)
 			return l.peak() > part*memory
 		})
@@ -51,11 +53,11 @@ func (e *istiod) knobs(others []Other, loads []map[controlPlane]result.Load) {
 	if hardest.Event {
 		then = e.whatIf.on
 	}
-	add := func(after podLoad, bytes int64, text, needs string, always bool) {
+	add := func(after podLoad, bytes int64, text, needs string) {
 		a, _ := before.pushCost()
 		b, _ := after.pushCost()
-		k := result.Knob{Text: text, Needs: needs, Memory: int64(before.peak() - after.peak()), CPU: a - b, Bytes: bytes, Proposed: always}
-		if k.Memory > hardest.Memory/100 || k.Bytes > 0 || always {
+		k := result.Knob{Text: text, Needs: needs, Memory: int64(before.peak() - after.peak()), CPU: a - b, Bytes: bytes}
+		if k.Memory > hardest.Memory/100 || k.Bytes > 0 {
 			e.Knobs = append(e.Knobs, k)
 		}
 	}
@@ -70,10 +72,7 @@ func (e *istiod) knobs(others []Other, loads []map[controlPlane]result.Load) {
 		after.services, after.endpoints = float64(small.Services), float64(small.Endpoints)
 		after.largestAssignment = float64(small.LargestAssignments) / float64(small.Connections)
 		after.undiscovered = float64(small.UndiscoveredPods)
-		if o.Asked {
-			o.Text = "Apply " + o.Text
-		}
-		add(after, large.Bytes-small.Bytes, o.Text, o.Needs, o.Asked)
+		add(after, large.Bytes-small.Bytes, o.Text, o.Needs)
 	}
 	scoping := len(e.Knobs) // comes first: it saves processors and pushes, too
 	early := "Existing connections stay on their current pods " + stay(e.Settings.ConnectionAge)
@@ -85,17 +84,17 @@ func (e *istiod) knobs(others []Other, loads []map[controlPlane]result.Load) {
 	if e.Enough.Pods > pods {
 		more = e.Enough.Pods
 	}
-	_, pending := e.pod.running(more)
+	_, pending := e.plannedPod().running(more)
 	early = joined(early, pending)
 	spread := e.with(more)
-	add(spread.loads[spread.hardest()], 0, fmt.Sprintf("Run %d istiod pods", more), early, false)
+	add(spread.loads[spread.hardest()], 0, fmt.Sprintf("Run %d istiod pods", more), early)
 	fewer := before
 	fewer.inFlight, fewer.extraInFlight = min(before.inFlight, lowThrottle), 0
-	add(fewer, 0, fmt.Sprintf("Set PILOT_PUSH_THROTTLE=%d", lowThrottle), "Full pushes will take longer", false)
+	add(fewer, 0, fmt.Sprintf("Set PILOT_PUSH_THROTTLE=%d", lowThrottle), "Full pushes will take longer")
 	if before.gcPercent > lowGC {
 		often := before
 		often.gcPercent = lowGC
-		add(often, 0, fmt.Sprintf("Set GOGC=%d", lowGC), "More frequent garbage collection uses about 25% more CPU while proxies connect", false)
+		add(often, 0, fmt.Sprintf("Set GOGC=%d", lowGC), "More frequent garbage collection uses about 25% more CPU while proxies connect")
 	}
 	slices.SortStableFunc(e.Knobs[scoping:], func(a, b result.Knob) int { return cmp.Compare(b.Memory, a.Memory) })
 }

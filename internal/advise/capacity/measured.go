@@ -1,6 +1,10 @@
 package capacity
 
-import "github.com/mesh-audit/mesh-audit/audit/result"
+import (
+	"cmp"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+)
 
 func (e *istiod) measuredPods() []result.ScrapedPod {
 	if e.Scraped == nil {
@@ -40,13 +44,14 @@ func (e *istiod) raiseToRecentHigh(c *result.Case) (pod string) {
 	return pod
 }
 
-// reducesLoad reports whether a what-if scenario gives the busiest pod fewer connections or less configuration than the same
-// scenario does today. The recent high then says nothing about it.
+// reducesLoad reports whether a change or a what-if scenario gives the busiest pod fewer connections or less configuration
+// than the same scenario does today. The recent high then says nothing about it.
 func (e *istiod) reducesLoad(m *moment, scenario int, l *podLoad) bool {
-	if !m.event {
+	if !m.event && e.before == nil {
 		return false
 	}
 	const roundingError = 1024 // bytes
-	today := e.loadOf(&e.Load, e.loads[scenario].connections, &m.settings)
+	running := cmp.Or(e.before, e)
+	today := e.loadOf(&running.Load, running.loads[scenario].connections, &m.settings)
 	return l.peak() < today.peak()-roundingError
 }

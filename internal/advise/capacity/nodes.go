@@ -106,9 +106,19 @@ func placed(i *snapshot.Istiod, pods []snapshot.Pod) int {
 	return have
 }
 
+// plannedPod is istiod's pod among the nodes of the what-if scenario.
+func (e *istiod) plannedPod() *pod {
+	p := *e.pod
+	p.nodeGrowth = e.whatIf.Nodes.Times
+	return &p
+}
+
 // running is how many of so many pods there are, with what is said of the others; empty: all run.
 func (p *pod) running(pods int) (int, string) {
 	room := max(min(p.room(), p.placed), 1)
+	if p.nodeGrowth > 0 && room < allOf {
+		room = max(int(p.nodeGrowth*float64(room)), 1)
+	}
 	if most, quota := p.allowed(); most < min(pods, room) {
 		return max(most, 1), fmt.Sprintf("%s allows only %d of %d istiod pods", quota, most, pods)
 	}

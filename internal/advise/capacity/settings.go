@@ -29,6 +29,8 @@ const unknownProcessors = 2
 
 // pod is what decides how much one istiod pod can bear.
 type pod struct {
+	nodeGrowth float64 // the multiple of the known nodes that a what-if scenario has; 0 for no change
+
 	env     map[string]string // values that are known
 	from    map[string]bool   // variables that are set from the container's limits, as the chart does
 	limits  corev1.ResourceList

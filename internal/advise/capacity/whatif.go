@@ -1,6 +1,7 @@
 package capacity
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -8,11 +9,13 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // WhatIf is an event to be ready for; the zero WhatIf: none.
 type WhatIf struct {
 	Replicas, Connections, Endpoints Amount
+	Nodes                            Amount // see For
 	CPU                              int64  // limits.cpu in thousandths; 0: as it is
 	Memory                           int64  // limits.memory in bytes; 0: as it is
 	Text                             string // as it was written
@@ -43,18 +46,49 @@ func (a Amount) part(own, all int) Amount {
 	return a
 }
 
-// on is a load at the event.
+// factor returns the amount as a multiple of the current one.
+func (a Amount) factor(now int) float64 {
+	if a.To > 0 {
+		return float64(a.To) / float64(max(now, 1))
+	}
+	return cmp.Or(a.Times, 1)
+}
+
+// For converts the scenario's nodes to connections and endpoints, except where it specifies those.
+func (w WhatIf) For(snap *snapshot.Snapshot) (WhatIf, error) {
+	if w.Nodes.To > 0 {
+		nodes := 0
+		for _, cluster := range snap.Clusters() {
+			if len(cluster.Nodes) == 0 {
+				return w, fmt.Errorf("nodes=%d: the input lacks the Nodes of a cluster. Use a multiplier, such as nodes=x3", w.Nodes.To)
+			}
+			nodes += len(cluster.Nodes)
+		}
+		w.Nodes = Amount{Times: w.Nodes.factor(nodes)}
+		if w.Nodes.Times > mostTimes {
+			return w, fmt.Errorf("nodes: use at most %d times the current number (%d)", mostTimes, nodes)
+		}
+	}
+	w.Connections = cmp.Or(w.Connections, w.Nodes)
+	w.Endpoints = cmp.Or(w.Endpoints, w.Nodes)
+	return w, nil
+}
+
+// on is a load at the event. Endpoints stand for all pods, so everything that depends on the number of pods grows with them.
 func (w *WhatIf) on(l result.Load) result.Load {
 	out := l
 	out.Connections = w.Connections.of(l.Connections)
 	out.Endpoints = w.Endpoints.of(l.Endpoints)
-	times := float64(out.Connections) / float64(max(l.Connections, 1))
-	out.Names = int64(times * float64(l.Names))
-	out.Assignments = int64(times * float64(l.Assignments) * float64(out.Endpoints) / float64(max(l.Endpoints, 1)))
-	endpointGrowth := float64(out.Endpoints) / float64(max(l.Endpoints, 1))
-	out.LargestAssignments = int64(times * endpointGrowth * float64(l.LargestAssignments))
-	out.InjectedPods = int(max(times, endpointGrowth) * float64(l.InjectedPods))
-	out.Bytes = int64(times*float64(l.Bytes-l.Assignments)) + out.Assignments
+	proxies := float64(out.Connections) / float64(max(l.Connections, 1))
+	pods := w.Endpoints.factor(l.Endpoints)
+	out.Names = int64(proxies * float64(l.Names))
+	out.Assignments = int64(proxies * pods * float64(l.Assignments))
+	out.LargestAssignments = int64(proxies * pods * float64(l.LargestAssignments))
+	out.PodBytes = int64(proxies * pods * float64(l.PodBytes))
+	out.InjectedPods = int(max(proxies, pods) * float64(l.InjectedPods))
+	out.PlainPods = int(pods * float64(l.PlainPods))
+	out.UndiscoveredPods = int(pods * float64(l.UndiscoveredPods))
+	out.Bytes = int64(proxies*float64(l.Bytes-l.Assignments-l.PodBytes)) + out.Assignments + out.PodBytes
 	return out
 }
 
@@ -85,6 +119,8 @@ func ParseWhatIf(text string) (WhatIf, error) {
 		switch name {
 		case "replicas":
 			w.Replicas, err = parseAmount(value)
+		case "nodes":
+			w.Nodes, err = parseAmount(value)
 		case "connections":
 			w.Connections, err = parseAmount(value)
 		case "endpoints":
@@ -98,7 +134,7 @@ func ParseWhatIf(text string) (WhatIf, error) {
 			q, err = parseQuantity(value, "1Mi", "1Pi", "4Gi")
 			w.Memory = q.Value()
 		default:
-			return w, fmt.Errorf("unknown key %q: use replicas, connections, endpoints, cpu-limit or memory-limit", name)
+			return w, fmt.Errorf("unknown key %q: use nodes, replicas, connections, endpoints, cpu-limit or memory-limit", name)
 		}
 		if err != nil {
 			return w, fmt.Errorf("%s=%s: %w", name, value, err)

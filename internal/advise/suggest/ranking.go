@@ -99,7 +99,7 @@ func (a *advisor) recommendation(c Change) (capacity.Other, error) {
 		if err != nil {
 			return capacity.Other{}, err
 		}
-		return capacity.Other{Audit: after.Audit, Text: "Apply " + c.Name,
+		return capacity.Other{Audit: after.Audit, Scopes: capacity.ScopeSizesOf(after.Audit), Text: "Apply " + c.Name,
 			Needs: "The saving is an upper bound, because the Sidecars must import every host in use. " + check}, nil
 	}
 	note := a.report.Notes[slices.IndexFunc(a.report.Notes, func(n Note) bool { return n.name == c.Name })]
@@ -109,5 +109,5 @@ func (a *advisor) recommendation(c Change) (capacity.Other, error) {
 	}
 	// No change shrinks istiod's caches, so the mesh keeps its size.
 	after := &result.Audit{Mesh: a.current.Audit.Mesh, Proxies: note.proxies, Groups: note.groups}
-	return capacity.Other{Audit: after, Text: note.Title, Needs: strings.TrimSuffix(needs, ".")}, nil
+	return capacity.Other{Audit: after, Scopes: note.scopes, Text: note.Title, Needs: strings.TrimSuffix(needs, ".")}, nil
 }
