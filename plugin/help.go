@@ -26,7 +26,7 @@ var sections = []section{
 		"render", "base",
 	}},
 	{"Control plane flags (override the values found in the input)", true, []string{
-		"istio-version", "revision", "mesh-config", "set-env", "jwks-bytes",
+		"istio-version", "revision", "mesh-config", "set-env", "set-mesh", "jwks-bytes",
 		"base-istio-version", "base-mesh-config", "base-set-env", "head-istio-version",
 	}},
 	{"Multicluster flags", true, []string{"remote", "base-remote", "head-remote"}},
@@ -50,10 +50,10 @@ var mainSections = map[string][]section{
 // alwaysDescribed are the flags of sections that the short help describes too, because most repositories need them.
 var alwaysDescribed = []string{"environment", "allow-network"}
 
-// describedInShortHelp adds --set-env for the commands with which users try a feature flag.
+// describedInShortHelp adds --set-env and --set-mesh for the commands with which users try a setting.
 func describedInShortHelp(cmd *cobra.Command, flag string) bool {
 	triesFeatureFlags := cmd.Name() == "scope" || cmd.Name() == "diff"
-	return slices.Contains(alwaysDescribed, flag) || triesFeatureFlags && flag == "set-env"
+	return slices.Contains(alwaysDescribed, flag) || triesFeatureFlags && (flag == "set-env" || flag == "set-mesh")
 }
 
 // sectionOf returns the section of a flag, or the zero value for a flag that the help always shows.

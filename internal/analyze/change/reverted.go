@@ -63,6 +63,7 @@ func withOverride(overrides, other snapshot.Overrides, kind result.InputKind) sn
 	case result.InputMeshConfig:
 		overrides.MeshConfigYAML = other.MeshConfigYAML
 		overrides.MeshConfigFrom = other.MeshConfigFrom
+		overrides.MeshSettings = other.MeshSettings
 	case result.InputObject:
 		return other
 	}

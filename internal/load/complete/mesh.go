@@ -16,6 +16,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/model/gatewayapi"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/model/meshsetting"
 	"github.com/mesh-audit/mesh-audit/internal/model/proxyconfig"
 	"github.com/mesh-audit/mesh-audit/internal/resource/imageref"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
@@ -115,7 +116,7 @@ func findMesh(r *load.Result, o snapshot.Overrides) meshFacts {
 	if istiod != nil {
 		f.readConfig(sharedConfig(r, istiod.Namespace, env["SHARED_MESH_CONFIG"]))
 	}
-	f.readConfig(text)
+	f.readConfig(meshsetting.Apply(text, o.MeshSettings))
 	f.root = cmp.Or(f.root, "istio-system")
 	f.trustDomain = cmp.Or(f.trustDomain, "cluster.local")
 	f.readRevisions(r, istiods, o)

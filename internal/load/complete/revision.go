@@ -7,6 +7,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 
 	"github.com/mesh-audit/mesh-audit/internal/load"
+	"github.com/mesh-audit/mesh-audit/internal/model/meshsetting"
 	"github.com/mesh-audit/mesh-audit/internal/model/proxyconfig"
 	"github.com/mesh-audit/mesh-audit/internal/model/revisions"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
@@ -24,7 +25,7 @@ func (f *meshFacts) readRevisions(r *load.Result, istiods map[string]*appsv1.Dep
 		env := environment(snapshot.DiscoveryContainer(istiod))
 		own := &meshFacts{}
 		own.readConfig(sharedConfig(r, istiod.Namespace, cmp.Or(o.Env["SHARED_MESH_CONFIG"], env["SHARED_MESH_CONFIG"])))
-		own.readConfig(cmp.Or(o.MeshConfigYAML, text))
+		own.readConfig(meshsetting.Apply(cmp.Or(o.MeshConfigYAML, text), o.MeshSettings))
 		own.root = cmp.Or(own.root, "istio-system")
 		own.trustDomain = cmp.Or(own.trustDomain, "cluster.local")
 		if cluster := cmp.Or(o.Env["CLUSTER_ID"], env["CLUSTER_ID"], "Kubernetes"); cluster != f.cluster {

@@ -87,7 +87,7 @@ func findKey(all []snapshot.Key, text, namespace string) (snapshot.Key, error) {
 	known := false
 	closest := ""
 	for _, k := range all {
-		if kinds[k.Kind] = true; !isKind(k.Kind, parts[0]) {
+		if kinds[k.Kind] = true; !IsKind(k.Kind, parts[0]) {
 			continue
 		}
 		known = true
@@ -112,10 +112,11 @@ var shortKinds = map[string]string{
 	"ns": "Namespace", "no": "Node", "svc": "Service", "po": "Pod", "cm": "ConfigMap", "deploy": "Deployment", "sts": "StatefulSet",
 	"ds": "DaemonSet", "rs": "ReplicaSet", "cj": "CronJob", "vs": "VirtualService", "dr": "DestinationRule", "se": "ServiceEntry",
 	"we": "WorkloadEntry", "wg": "WorkloadGroup", "gw": "Gateway", "pa": "PeerAuthentication", "ra": "RequestAuthentication",
-	"ap": "AuthorizationPolicy", "telemetry": "Telemetry", "ing": "Ingress.networking.k8s.io",
+	"ap": "AuthorizationPolicy", "telemetry": "Telemetry", "ing": "Ingress.networking.k8s.io", "gtw": snapshot.GatewayKind,
 }
 
-func isKind(kind, typed string) bool {
+// IsKind reports whether a name is one that kubectl accepts for a kind.
+func IsKind(kind, typed string) bool {
 	typed = strings.ToLower(typed)
 	if strings.EqualFold(shortKinds[typed], kind) {
 		return true

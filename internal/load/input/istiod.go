@@ -11,16 +11,17 @@ import (
 
 // Istiod replaces what the input says of istiod; an empty field replaces nothing.
 type Istiod struct {
-	Version     string // "1.30.3"
-	Revision    string // only the proxies of this one count
-	MeshConfig  string // file with the mesh config
-	Env         []string
-	KeySetBytes int // length to assume of each key set that istiod fetches
+	Version      string   // "1.30.3"
+	Revision     string   // only the proxies of this one count
+	MeshConfig   string   // file with the mesh config
+	MeshSettings []string // PATH=VALUE
+	Env          []string
+	KeySetBytes  int // length to assume of each key set that istiod fetches
 }
 
 // Overrides reads the mesh config.
 func (i *Istiod) Overrides() (snapshot.Overrides, error) {
-	o := snapshot.Overrides{IstioVersion: i.Version, Revision: i.Revision, KeySetBytes: i.KeySetBytes}
+	o := snapshot.Overrides{IstioVersion: i.Version, Revision: i.Revision, KeySetBytes: i.KeySetBytes, MeshSettings: i.MeshSettings}
 	for _, kv := range i.Env {
 		name, value, _ := strings.Cut(kv, "=")
 		if o.Env == nil {

@@ -33,7 +33,7 @@ func ResetWarning(snap *snapshot.Snapshot, replaced, replacement string) string 
 	}
 	slices.Sort(names)
 	return "--mesh-config replaces the entire mesh configuration, so it also resets " + strings.Join(slices.Compact(names), ", ") +
-		". To keep a setting, copy it into the file."
+		". To keep a setting, copy it into the file. To change only one, use --set-mesh."
 }
 
 // settingsByRevision returns the effective mesh configurations as JSON objects.

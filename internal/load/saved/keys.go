@@ -2,11 +2,13 @@ package saved
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"strconv"
 
 	"sigs.k8s.io/yaml"
 
+	"github.com/mesh-audit/mesh-audit/internal/model/meshsetting"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
@@ -66,6 +68,9 @@ func allowed(s *snapshot.Snapshot) (*snapshot.Snapshot, error) {
 					s.ConfigMaps[i].Namespace, s.ConfigMaps[i].Name, key, err)
 			}
 		}
+	}
+	if text := meshsetting.Apply("", s.Overrides.MeshSettings); snapshot.AllowedMeshConfig(text) != text {
+		return nil, errors.New("--set-mesh sets a proxyMetadata variable that snapshots omit, because it might be a credential")
 	}
 	out := *s
 	for _, remote := range s.Remotes {

@@ -256,6 +256,9 @@ func overrides(c *coder, o *snapshot.Overrides) {
 	if c.format >= 2 {
 		c.row(&o.MeshConfigFrom)
 	}
+	if c.format >= 22 {
+		c.row(&o.MeshSettings)
+	}
 }
 
 // configs codes a list of one of Istio's kinds.

@@ -243,7 +243,7 @@ func TestBadFiles(t *testing.T) {
 		data []byte
 		want string
 	}{
-		"newer":    {newer, "reads only formats up to 21. Upgrade mesh-audit"},
+		"newer":    {newer, "reads only formats up to 22. Upgrade mesh-audit"},
 		"trailing": {append(bytes.Clone(good), 'x'), "data at the end of the file"},
 		"text":     {[]byte("apiVersion: v1\nkind: Service\n"), "not a snapshot"},
 		"more":     {append(bytes.Clone(good[:10]), repack(t, good[10:], "more")...), "data after the last resource in the snapshot"},

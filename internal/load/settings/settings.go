@@ -33,7 +33,7 @@ const NamespaceKey = "namespace"
 
 // Keys are the valid keys. Except for the last three, each is the name of a flag, optionally prefixed with a command.
 var Keys = []string{
-	"on", "inject", "exclude", "fail-on", "istio-version", "revision", "mesh-config", "set-env", "jwks-bytes",
+	"on", "inject", "exclude", "fail-on", "istio-version", "revision", "mesh-config", "set-env", "set-mesh", "jwks-bytes",
 	"lint-fail-on", "lint-skip", "lint-severity", "lint-budget", "capacity-fail-on", "accepted", TrafficKey,
 	"values", "var", "chart-dir", "known-host", "destination", "helmfile-environment", "remote", NamespaceKey,
 	"releases", "environments", defaultEnvironmentKey,

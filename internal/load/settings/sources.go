@@ -139,6 +139,7 @@ func (r *Request) applyInput(file File, environment string) error {
 	fields["istio-version"] = &sides.Istiod.Version
 	fields["mesh-config"] = &sides.Istiod.MeshConfig
 	fields["set-env"] = &sides.Istiod.Env
+	fields["set-mesh"] = &sides.Istiod.MeshSettings
 	fields[knownHostKey] = (*commaList)(&sides.Rendering.KnownHosts)
 	flags, err = setFields(fields, file, keys, nil)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/input"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/model/meshsetting"
 	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 )
 
@@ -70,6 +71,11 @@ func Validate(o *input.Options) error {
 	}
 	if o.Istiod.KeySetBytes < 1 || o.Istiod.KeySetBytes > maxKeySetBytes {
 		return Invalidf("--jwks-bytes %d: must be from 1 to %d", o.Istiod.KeySetBytes, maxKeySetBytes)
+	}
+	for _, setting := range o.Istiod.MeshSettings {
+		if err := meshsetting.Check(setting); err != nil {
+			return Invalidf("--set-mesh: %w", err)
+		}
 	}
 	for _, kv := range o.Istiod.Env {
 		if err := mesh.CheckVariable(kv); err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/lib/yamltext"
 	"github.com/mesh-audit/mesh-audit/internal/model/apifields"
+	"github.com/mesh-audit/mesh-audit/internal/model/meshsetting"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/resource/validation"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
@@ -64,15 +65,33 @@ func (v *View) configSources(snap *snapshot.Snapshot, g *gaps) []*snapshot.Confi
 	own := v.configMap(snap, v.configMapName())
 	if given := snap.Overrides.MeshConfigYAML; given != "" {
 		from := snap.Overrides.MeshConfigFrom
-		sources = append(sources, &snapshot.ConfigMap{
+		sources = append(sources, withSettings(&snapshot.ConfigMap{
 			Meta: snapshot.Meta{Kind: "MeshConfig", Source: from}, Data: map[string]string{"mesh": given}, MeshLine: from.Line,
-		})
+		}, snap.Overrides.MeshSettings))
 		own = without(own, "mesh")
+	} else {
+		own = withSettings(own, snap.Overrides.MeshSettings)
 	}
 	if own != nil {
 		sources = append(sources, own)
 	}
 	return sources
+}
+
+// withSettings returns a source with the settings of --set-mesh. The source can be nil.
+func withSettings(source *snapshot.ConfigMap, settings []string) *snapshot.ConfigMap {
+	if len(settings) == 0 {
+		return source
+	}
+	edited := snapshot.ConfigMap{Meta: snapshot.Meta{Kind: "MeshConfig"}}
+	if source != nil {
+		edited = *source
+	}
+	data := map[string]string{}
+	maps.Copy(data, edited.Data)
+	data["mesh"] = meshsetting.Apply(data["mesh"], settings)
+	edited.Data, edited.MeshLine = data, 0
+	return &edited
 }
 
 func (v *View) configMapName() string {

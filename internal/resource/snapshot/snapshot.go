@@ -3,6 +3,7 @@ package snapshot
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"strconv"
 
 	extensions "istio.io/api/extensions/v1alpha1"
@@ -203,6 +204,7 @@ type Overrides struct {
 	IstioVersion   string            // empty: as found
 	MeshConfigYAML string            // text of --mesh-config; empty: as found
 	MeshConfigFrom result.Source     // file and line at which that text begins; line 0: not known
+	MeshSettings   []string          // PATH=VALUE of --set-mesh, applied in order to each revision's mesh config
 	Env            map[string]string // istiod flags set on top of those found
 	Revision       string            // audit only this istiod's proxies; empty: all
 	KeySetBytes    int               // length of a key set that istiod fetches from a jwksUri; 0: that of its placeholder
@@ -218,8 +220,11 @@ func (o Overrides) On(below Overrides) Overrides {
 		MeshConfigFrom: o.MeshConfigFrom, Env: maps.Clone(below.Env), Revision: cmp.Or(o.Revision, below.Revision), KeySetBytes: cmp.Or(o.KeySetBytes, below.KeySetBytes),
 		DefaultVersion: cmp.Or(o.DefaultVersion, below.DefaultVersion),
 	}
+	out.MeshSettings = o.MeshSettings
 	if o.MeshConfigYAML == "" {
 		out.MeshConfigFrom = below.MeshConfigFrom
+		isRepeated := func(setting string) bool { return slices.Contains(o.MeshSettings, setting) }
+		out.MeshSettings = slices.Concat(slices.DeleteFunc(slices.Clone(below.MeshSettings), isRepeated), o.MeshSettings)
 	}
 	if out.Env == nil {
 		out.Env = o.Env
