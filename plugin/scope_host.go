@@ -27,19 +27,15 @@ func isServiceEntryType(typed string) bool {
 	return slices.Contains([]string{"se", "serviceentry", "serviceentries"}, kind)
 }
 
-// hostsNamedBy returns the hosts that an argument of scope names, directly or by their ServiceEntry.
+// hostsNamedBy returns the hosts that an argument of scope names, directly or as the [NAMESPACE/]NAME of their ServiceEntry.
 func hostsNamedBy(g *global, snap *snapshot.Snapshot, argument string) ([]string, error) {
-	parts := strings.Split(argument, "/")
-	name, namespace := parts[len(parts)-1], g.selectedNamespace()
-	qualifiers := slices.DeleteFunc(slices.Clone(parts[:len(parts)-1]), isServiceEntryType)
-	hasType := len(qualifiers) < len(parts)-1
-	if len(qualifiers) > 0 {
-		namespace = qualifiers[0]
+	namespace, name, isQualified := strings.Cut(argument, "/")
+	if !isQualified {
+		namespace, name = g.selectedNamespace(), argument
 	}
-	var hosts, namespaces, known []string
+	var hosts, namespaces []string
 	for i := range snap.ServiceEntries {
 		entry := &snap.ServiceEntries[i]
-		known = append(known, entry.Namespace+"/"+entry.Name)
 		if entry.Name == name && (namespace == "" || entry.Namespace == namespace) {
 			hosts = entry.Spec.GetHosts()
 			namespaces = append(namespaces, entry.Namespace)
@@ -48,9 +44,7 @@ func hostsNamedBy(g *global, snap *snapshot.Snapshot, argument string) ([]string
 	switch {
 	case len(namespaces) > 1:
 		return nil, (&selection{asked: argument}).ambiguous(namespaces)
-	case len(hosts) == 0 && hasType:
-		return nil, usageError("there is no ServiceEntry %s%s%s", name, inNamespace(namespace), didYouMean(name, known))
-	case len(hosts) == 0 && len(parts) == 1 && strings.Contains(name, "."):
+	case len(hosts) == 0 && !isQualified && strings.Contains(name, "."):
 		return []string{name}, nil
 	}
 	return hosts, nil
@@ -69,6 +63,19 @@ func (o *scopeOptions) reportNamedHosts(g *global, in *input.Mesh, notFound erro
 	if len(hosts) == 0 || o.host != "" {
 		return notFound
 	}
+	return o.reportHosts(g, in, o.selection.asked, hosts, func(question *hostQuestion) {
+		question.prefersEnvoyName = mayBeEnvoyName
+		if mayBeEnvoyName {
+			question.selected.Namespace = g.selectedNamespace()
+		}
+		if hosts[0] == o.selection.asked {
+			question.notFound = notFound
+		}
+	})
+}
+
+// reportHosts reports on the hosts that an argument names. adjust can be nil.
+func (o *scopeOptions) reportHosts(g *global, in *input.Mesh, argument string, hosts []string, adjust func(*hostQuestion)) error {
 	if o.server.target != "" && len(o.traffic.files) == 0 {
 		if err := o.readTraffic(g, true); err != nil {
 			return err
@@ -77,19 +84,14 @@ func (o *scopeOptions) reportNamedHosts(g *global, in *input.Mesh, notFound erro
 	}
 	in.Snapshot = in.WithAssumedServers()
 	// -n has located the resource, whose receivers can be in any namespace.
-	selected := audit.Selection{Labels: o.selection.Labels}
-	if mayBeEnvoyName {
-		selected.Namespace = g.selectedNamespace()
-	}
-	question := o.hostQuestion(g, in, hosts, selected)
-	question.prefersEnvoyName = mayBeEnvoyName
-	if hosts[0] == o.selection.asked {
-		question.notFound = notFound
+	question := o.hostQuestion(g, in, hosts, audit.Selection{Labels: o.selection.Labels})
+	if adjust != nil {
+		adjust(&question)
 	}
 	needsOneHost := o.output == "json" || o.output == "yaml"
 	isAmbiguous := needsOneHost && len(hosts) > 1
 	if !o.allowsHostReport() || isAmbiguous {
-		question.misuse = usageError("%s is not a proxy. Use --host with %s", o.selection.asked, strings.Join(hosts, " or "))
+		question.misuse = usageError("%s is not a proxy. Use --host with %s", argument, strings.Join(hosts, " or "))
 	}
 	return question.answer(g, in)
 }
@@ -100,9 +102,10 @@ func (f *scopeFlags) allowsHostReport() bool {
 	return !hasProxyFlags && !slices.Contains([]string{"html", "name", "envoy"}, f.output)
 }
 
-// hostQuestion asks which proxies receive some hosts, clusters or listeners, and why.
+// hostQuestion asks which proxies receive some hosts, clusters or listeners, or one resource, and why.
 type hostQuestion struct {
 	hosts    []string
+	object   *snapshot.Meta // replaces hosts; can be nil
 	selected audit.Selection
 	output   string
 	seen     *traffic.Seen // can be nil
@@ -137,7 +140,7 @@ func (q hostQuestion) answer(g *global, in *input.Mesh) error {
 	write, isData := map[string]func(io.Writer, any) error{"json": report.DocumentJSON, "yaml": report.DocumentYAML}[q.output]
 	bar := g.newProgress()
 	options := hostreport.Options()
-	options.Costs = !isData
+	options.Costs = !isData || q.object != nil
 	options.Progress = func(done, total int) { bar.printf("computing configuration: %d of %d proxies", done, total) }
 	computed, err := audit.Compute(in.Snapshot, options)
 	bar.done()
@@ -153,6 +156,9 @@ func (q hostQuestion) answer(g *global, in *input.Mesh) error {
 	hasSelection := q.namesProxy || q.selected.Namespace != "" || q.selected.Labels != nil
 	if hasSelection && !isData {
 		reporter.Select(q.selected)
+	}
+	if q.object != nil {
+		reports = append(reports, reporter.ReportObject(q.object))
 	}
 	for _, name := range q.hosts {
 		bare, _, _ := strings.Cut(name, ":")
@@ -201,7 +207,7 @@ func (q hostQuestion) answer(g *global, in *input.Mesh) error {
 // selectHost limits the report of one proxy to the value of --host.
 func selectHost(options *report.ProxyOptions, computed *audit.Computation, p *result.Proxy, name string) {
 	m, reporter := computed.Mesh(), hostreport.New(computed)
-	host, found := reporter.Find(append(spellingsOf(m, name, p.Namespace), qualifiedHost(m, name, ""))...)
+	host, found := findHost(reporter, m, name, p.Namespace)
 	if !found {
 		options.Host = name
 		options.Absent = func() string { return textui.Sentence("the mesh has no host " + unknownHostText(m, name)) }
@@ -209,6 +215,11 @@ func selectHost(options *report.ProxyOptions, computed *audit.Computation, p *re
 	}
 	options.Host = host
 	options.Delivery = new(reporter.Of(p, host))
+}
+
+// findHost resolves the value of --host for a proxy in a namespace.
+func findHost(reporter *hostreport.Reporter, m *audit.Mesh, name, namespace string) (host string, found bool) {
+	return reporter.Find(append(spellingsOf(m, name, namespace), qualifiedHost(m, name, ""))...)
 }
 
 // spellingsOf returns what the value of --host can mean. The namespace, which can be empty, qualifies a short name.

@@ -13,6 +13,9 @@ var envoyNouns = map[string]string{"lds": "listener", "rds": "route", "cds": "cl
 
 // subjectOf names the host, or the cluster or listener. setCase applies only to the noun.
 func subjectOf(h *result.HostReport, setCase func(string) string) string {
+	if h.Object != nil {
+		return refName(*h.Object)
+	}
 	if h.Resource == nil {
 		return h.Host
 	}
@@ -23,7 +26,7 @@ func totalBytes(h *result.HostReport) (total int64) {
 	if h.Cost != nil {
 		return h.Cost.Total
 	}
-	for i := 0; h.Resource != nil && i < len(h.Groups); i++ {
+	for i := 0; (h.Resource != nil || h.Object != nil) && i < len(h.Groups); i++ {
 		total += h.Groups[i].TotalBytes
 	}
 	return total

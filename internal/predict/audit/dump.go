@@ -10,7 +10,7 @@ import (
 
 // ConfigDump writes what istiod sends to one proxy of the mesh as its Envoy's
 // /config_dump?include_eds would, and returns what is not in it.
-func ConfigDump(w io.Writer, m *Mesh, of result.Proxy) ([]result.Gap, error) {
+func ConfigDump(w io.Writer, m *Mesh, of result.Proxy, filter sent.Filter) ([]result.Gap, error) {
 	for _, view := range m.Views {
 		for _, p := range view.Proxies {
 			if p.Namespace != of.Namespace || p.Name != of.Name || view.Revision != of.Revision || p.ClusterName() != of.Cluster {
@@ -20,6 +20,7 @@ func ConfigDump(w io.Writer, m *Mesh, of result.Proxy) ([]result.Gap, error) {
 			if err != nil {
 				return nil, err
 			}
+			config.Keep(filter)
 			return sortGaps(append(append(config.Gaps, m.Snapshot.AllGaps()...), m.Gaps...)), config.Dump(w)
 		}
 	}

@@ -1,0 +1,101 @@
+package plugin_test
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+)
+
+// otherKinds adds the kinds that random meshes lack, and rules that compete with theirs.
+func otherKinds(r *meshtest.Random) string {
+	const patch = "configPatches: [{applyTo: CLUSTER, match: {cluster: {service: pay.shop.svc.cluster.local}}, patch: {%s}}]"
+	return r.HTTPRoute("route") +
+		meshtest.Object("DestinationRule", "front/cart", "host: cart.shop.svc.cluster.local", "workloadSelector: {matchLabels: {app: ui}}",
+			"trafficPolicy: {connectionPool: {tcp: {maxConnections: 3}}}") +
+		meshtest.Object("DestinationRule", "shop/more", "host: cart", "subsets: [{name: v9, labels: {version: v9}}]") +
+		meshtest.Object("DestinationRule", "istio-system/all", "host: '*.local'", "trafficPolicy: {loadBalancer: {simple: RANDOM}}") +
+		meshtest.Object("VirtualService", "shop/db", "hosts: [db]", "tcp: [{route: [{destination: {host: pay, port: {number: 80}}}]}]") +
+		meshtest.Object("EnvoyFilter", "front/timeout", strings.Replace(patch, "%s", "operation: MERGE, value: {connect_timeout: 3s}", 1)) +
+		meshtest.Object("EnvoyFilter", "edge/remove", strings.Replace(patch, "%s", "operation: REMOVE", 1)) +
+		meshtest.Object("RequestAuthentication", "shop/jwt", "selector: {matchLabels: {app: pay}}",
+			"jwtRules: [{issuer: example, jwksUri: 'http://127.0.0.1/keys'}]") +
+		meshtest.Object("PeerAuthentication", "front/strict", "mtls: {mode: STRICT}") +
+		meshtest.Object("Telemetry", "shop/logs", "accessLogging: [{providers: [{name: envoy}]}]")
+}
+
+var istioResource = regexp.MustCompile(`kind: (\w+)\nmetadata: \{.*namespace: ([\w-]+), name: ([\w-]+)`)
+
+// The oracle is diff, which compares two complete predictions, and does not use the attribution.
+func TestScopeOfResourceEqualsItsDeletion(t *testing.T) {
+	kinds := []string{
+		"DestinationRule", "VirtualService", "Gateway", "Sidecar", "ServiceEntry", "HTTPRoute", "EnvoyFilter", "AuthorizationPolicy",
+		"PeerAuthentication", "RequestAuthentication", "Telemetry",
+	}
+	// If a report explains a difference, it must still be of a sort that its kind can cause.
+	mayChangeNothing := sets.New("DestinationRule", "Gateway", "Sidecar", "EnvoyFilter", "PeerAuthentication", "Telemetry")
+	mayChangeOthers := sets.New("DestinationRule", "Gateway", "AuthorizationPolicy", "PeerAuthentication")
+	agreed := sets.New[string]()
+	for seed := range meshtest.Seeds(4, 40) {
+		r := meshtest.NewRandom(seed)
+		if seed%2 == 1 {
+			r = meshtest.NewRandomAmbient(seed)
+		}
+		text := r.String() + otherKinds(r)
+		mesh := manifestFile(t, text)
+		for _, match := range istioResource.FindAllStringSubmatch(text, -1) {
+			kind, name := match[1], strings.Join(match[1:], "/")
+			if !sets.New(kinds...).Has(kind) {
+				continue
+			}
+			var report result.HostReport
+			decodeReport(t, &report, "scope", name, "-f", mesh)
+			receivers, changed := receiversOf(&report), changedByDeleting(t, mesh, name)
+			if receivers.Equal(changed) && changed.Len() > 0 {
+				agreed.Insert(kind)
+			}
+			onlyScope, onlyDiff := sets.List(receivers.Difference(changed)), sets.List(changed.Difference(receivers))
+			isExplained := report.Deletion != "" &&
+				(len(onlyScope) == 0 || mayChangeNothing.Has(kind)) && (len(onlyDiff) == 0 || mayChangeOthers.Has(kind))
+			if !receivers.Equal(changed) && !isExplained {
+				t.Errorf("seed %d, %s: only scope has %v, and only diff has %v. %s", seed, name, onlyScope, onlyDiff, report.Deletion)
+			}
+		}
+	}
+	if missing := sets.New(kinds...).Difference(agreed); missing.Len() > 0 {
+		t.Errorf("no resource of these kinds has the same proxies in both commands: %v", sets.List(missing))
+	}
+}
+
+func receiversOf(report *result.HostReport) sets.Set[string] {
+	proxies := sets.New[string]()
+	for _, group := range report.Groups {
+		if group.Knows || group.Bytes > 0 { // a host's row can have only workload records or routes
+			proxies.Insert(group.Proxies...)
+		}
+	}
+	return proxies
+}
+
+func changedByDeleting(t *testing.T, mesh, resource string) sets.Set[string] {
+	t.Helper()
+	var d result.Diff
+	decodeReport(t, &d, "diff", "--base", mesh, "--delete", resource)
+	proxies := sets.New[string]()
+	add := func(namespace string, names []string, isIdle bool) {
+		for i := 0; i < len(names) && !isIdle; i++ {
+			proxies.Insert(namespace + "/" + names[i])
+		}
+	}
+	for _, group := range d.Groups {
+		add(group.Namespace, group.Proxies, group.Idle)
+	}
+	for _, gone := range d.Gone {
+		add(gone.Namespace, gone.Proxies, gone.Idle)
+	}
+	return proxies
+}
