@@ -18,10 +18,14 @@ func Since(earlier, current *input.Mesh, selected audit.Selection) (*Report, err
 	if err := t.measure(after, current.Snapshot, selected); err != nil {
 		return nil, err
 	}
-	if err := t.measure(before, withCurrentPods(earlier.Snapshot, current.Snapshot), selected); err != nil {
+	restarted := withCurrentPods(earlier.Snapshot, current.Snapshot)
+	if err := t.measure(before, restarted, selected); err != nil {
 		return nil, fmt.Errorf("the earlier snapshot: %w", err)
 	}
 	r := t.finish()
+	if err := t.measureCauses(restarted, current.Snapshot, selected); err != nil {
+		return nil, err
+	}
 	r.Diagnostics = slices.Clone(current.Diagnostics)
 	for _, d := range earlier.Diagnostics {
 		d.Side = "base"
@@ -76,6 +80,7 @@ func (r *rows[K, V]) largestFirst(isUnchanged func(V) bool, magnitude func(V) in
 // tally adds up one side at a time, so that only one prediction is in memory.
 type tally struct {
 	report     *Report
+	planes     [2][]result.ControlPlane // by side
 	workloads  rows[[2]string, Workload]
 	namespaces rows[string, Namespace]
 	resources  rows[result.Ref, Resource]
@@ -88,6 +93,7 @@ func (t *tally) measure(s side, snap *snapshot.Snapshot, selected audit.Selectio
 		return err
 	}
 	a, r := computed.Audit, t.report
+	t.planes[s] = a.Mesh.ControlPlanes
 	s.add(&r.ProxyMemory, a.Mesh.Totals.MemoryBytes)
 	s.add(&r.Services, int64(a.Mesh.Services))
 	t.addProxies(s, a)

@@ -23,9 +23,28 @@ type Report struct {
 	// The changes in "resources" and "sharedBytes" add up to the change in "bytes".
 	Resources []Resource `json:"resources"`
 	Shared    Change     `json:"sharedBytes"` // configuration that no single resource causes
+	// The measured effects of changed settings and Sidecars. Each is applied to the snapshot after those before it.
+	Causes []Cause `json:"causes,omitempty"`
 	// The side "base" is the snapshot.
 	Gaps        []result.Gap        `json:"gaps"`
 	Diagnostics []result.Diagnostic `json:"diagnostics,omitempty"`
+}
+
+// CauseKind is a part of the input that affects many resources at once.
+type CauseKind string
+
+// The kinds of causes.
+const (
+	IstiodSettings CauseKind = "istiod" // environment variables and the Istio version
+	MeshSettings   CauseKind = "meshConfig"
+	Sidecars       CauseKind = "sidecars"
+)
+
+// Cause is the growth that one kind of change causes.
+type Cause struct {
+	Kind     CauseKind `json:"kind"`               // istiod, meshConfig or sidecars
+	Settings []string  `json:"settings,omitempty"` // names of the changed variables or fields
+	Bytes    int64     `json:"bytes"`              // summed over the proxies
 }
 
 // Change is a quantity in the snapshot and in the current mesh.

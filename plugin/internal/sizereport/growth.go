@@ -54,6 +54,7 @@ func growthVerdict(r *growth.Report, file string) htmlreport.Message {
 	if cause := largestCause(r); cause.bytes != 0 {
 		m.Text += " The largest cause is " + cause.name + " (" + signedBytes(cause.bytes) + ")."
 	}
+	m.Text += otherCauses(r)
 	if r.FromManifests {
 		m.Style = textui.Warning
 		m.Label = "MANIFESTS, NOT THE CLUSTER:"

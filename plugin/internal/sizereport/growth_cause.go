@@ -2,8 +2,10 @@ package sizereport
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/mesh-audit/mesh-audit/internal/advise/growth"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 )
 
 type growthCause struct {
@@ -19,6 +21,12 @@ func largestCause(r *growth.Report) (largest growthCause) {
 			largest = growthCause{name, bytes}
 		}
 	}
+	for _, cause := range r.Causes {
+		consider(causeName(r, cause), cause.Bytes)
+	}
+	if 2*direction*largest.bytes >= direction*r.Bytes.Delta() { // the estimates below would count the same bytes again
+		return largest
+	}
 	consider("the number of proxies", r.FromProxyCount)
 	consider("shared or built-in configuration", r.Shared.Per(r.Proxies).Delta()*r.Proxies.After)
 
@@ -30,16 +38,48 @@ func largestCause(r *growth.Report) (largest growthCause) {
 			continue
 		}
 		consider(growthResourceName(resource), resource.Bytes.Delta())
-		if hasSameSize(resource) && resource.Proxies.Delta() != 0 {
+		isStillSent := resource.Proxies.Before > 0 && resource.Proxies.After > 0
+		if isStillSent && resource.Proxies.Delta() != 0 {
 			redistributed += resource.Bytes.Delta()
 			resources++
 		}
 	}
+	for _, cause := range r.Causes {
+		redistributed -= cause.Bytes
+	}
 	switch {
 	case direction*r.ScopedSidecars.Delta() < 0:
-		consider("the number of proxies with a Sidecar resource", redistributed)
+		consider(scopedProxiesCause, redistributed)
 	case resources > 1:
 		consider("a change in which proxies receive existing resources", redistributed)
 	}
 	return largest
+}
+
+const scopedProxiesCause = "the number of proxies with a Sidecar resource"
+
+func causeName(r *growth.Report, cause growth.Cause) string {
+	names := textui.Examples(cause.Settings, fewNames)
+	switch {
+	case cause.Kind == growth.Sidecars && cause.Bytes*r.ScopedSidecars.Delta() < 0:
+		return scopedProxiesCause
+	case cause.Kind == growth.Sidecars:
+		return "the change to Sidecar resources"
+	case cause.Kind == growth.MeshSettings:
+		return "the change to " + names + " in the mesh configuration"
+	case slices.Contains(cause.Settings, growth.VersionSetting):
+		return "the change to " + names
+	}
+	return "the change to istiod's " + names
+}
+
+// otherCauses describes the measured causes that the headline omits.
+func otherCauses(r *growth.Report) (text string) {
+	largest := largestCause(r)
+	for _, cause := range r.Causes {
+		if name := causeName(r, cause); cause.Bytes != 0 && name != largest.name {
+			text += " Another cause is " + name + " (" + signedBytes(cause.Bytes) + ")."
+		}
+	}
+	return text
 }
