@@ -38,6 +38,8 @@ Modes:
   -o yaml        Print the new and changed Sidecars.
   --update PATH  Write the Sidecars to a file or repository, and keep them current.
   --check        Find the hosts in use that a Sidecar omits.
+  -n NAMESPACE   Shrink one namespace. For gateways, show the saving and the steps of the gateway
+                 cluster filter, or what prevents it.
   --ambient      Compare Sidecars with ambient mode, and plan the migration.
 
 Exit codes:
@@ -78,6 +80,9 @@ const suggestExample = `  # Try it on the demo mesh, which includes traffic data
 
   # Find Prometheus in the cluster, and rank the changes that its traffic data allows
   kubectl mesh-audit suggest --prometheus auto
+
+  # Shrink the gateways in a namespace
+  kubectl mesh-audit suggest -n edge --demo
 
   # Create or regenerate a file of Sidecars
   kubectl mesh-audit suggest --prometheus auto --update sidecars.yaml

@@ -40,7 +40,7 @@ func (f *suggestFlags) validateAmbient(flags *pflag.FlagSet) error {
 
 // estimateAmbient adds the row for ambient mode to a report that ranks changes.
 func (f *suggestFlags) estimateAmbient(ctx context.Context, r *suggest.Report) {
-	if f.CheckOnly || f.writesManifests() || f.Canary != "" {
+	if f.CheckOnly || f.writesManifests() || f.Canary != "" || r.HasOnlyGateways() {
 		return
 	}
 	if err := r.EstimateAmbient(ctx, f.Options); err != nil {

@@ -46,6 +46,16 @@ func (f *suggestFlags) commands(cmd *cobra.Command, g *global, in *input.Mesh) s
 	if g.sources.Environment != "" && !cmd.Flags().Changed("environment") {
 		environment = " " + shell.Join("--environment", g.sources.Environment)
 	}
+	diffWithoutInput := repeatOnly(cmd, "diff", "traffic", "save-traffic", "prometheus", "prometheus-config", "prometheus-selector")
+	switch {
+	case g.sources.On == settings.Live && !cmd.Flags().Changed("on"):
+		c.Preview = c.Diff + environment + " --on " + settings.Live
+	case c.Demo, c.Live, g.sources.On != "":
+		c.Preview = c.Diff
+	default: // with -f, diff would compare the files with the cluster
+		c.Preview = repeatAs(cmd, "snapshot", "namespace", "all") + environment + " -o " + sizereport.SnapshotFile + "\n" +
+			diffWithoutInput + " --base " + sizereport.SnapshotFile
+	}
 	switch {
 	case f.Demo:
 		c.Diff += " --traffic " + demoTraffic
@@ -71,8 +81,7 @@ func (f *suggestFlags) commands(cmd *cobra.Command, g *global, in *input.Mesh) s
 		c.Diff += " --on " + sizereport.SnapshotFile
 	default: // diff applies files only to a cluster, a snapshot or one directory
 		c.Snapshot = repeatAs(cmd, "snapshot", "all") + environment
-		c.Diff = repeatOnly(cmd, "diff", "traffic", "save-traffic", "prometheus", "prometheus-config", "prometheus-selector") +
-			" --on " + sizereport.SnapshotFile
+		c.Diff = diffWithoutInput + " --on " + sizereport.SnapshotFile
 	}
 	return c
 }

@@ -2,8 +2,10 @@ package suggest
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	meshconfig "istio.io/api/mesh/v1alpha1"
 	corev1 "k8s.io/api/core/v1"
@@ -18,6 +20,9 @@ import (
 func withoutDiscovering(cluster *snapshot.Snapshot, view *mesh.View, namespaces []string) *snapshot.Snapshot {
 	changed := *cluster
 	selectors := selectorsExcluding(view.Config.GetDiscoverySelectors(), namespaces)
+	if len(changed.Overrides.MeshSettings) > 0 { // they might replace the selectors
+		changed.Overrides = snapshot.Overrides{MeshSettings: []string{selectorSettings(selectors)}}.On(changed.Overrides)
+	}
 	if given := &changed.Overrides.MeshConfigYAML; *given != "" {
 		*given = withSelectors(*given, selectors)
 		return &changed
@@ -63,4 +68,35 @@ func withSelectors(text string, selectors []*meshconfig.LabelSelector) string {
 	config["discoverySelectors"] = selectors
 	encoded, _ := json.Marshal(config) // the values were decoded from JSON, or have a JSON form
 	return string(encoded)
+}
+
+// discoveryPreview returns nil if the revisions need different selectors, because --set-mesh applies to all of them.
+func discoveryPreview(views []*mesh.View, namespaces []string) []string {
+	var settings []string
+	for _, view := range views {
+		settings = append(settings, selectorSettings(selectorsExcluding(view.Config.GetDiscoverySelectors(), namespaces)))
+	}
+	if len(slices.Compact(settings)) != 1 {
+		return nil
+	}
+	return []string{"--set-mesh", settings[0]}
+}
+
+// selectorSettings returns discoverySelectors in the syntax of --set-mesh.
+func selectorSettings(selectors []*meshconfig.LabelSelector) string {
+	var settings []string
+	for i, selector := range selectors {
+		path := fmt.Sprintf("discoverySelectors[%d]", i)
+		for _, key := range sortedKeys(selector.GetMatchLabels()) {
+			settings = append(settings, path+".matchLabels."+strings.ReplaceAll(key, ".", `\.`)+"="+selector.GetMatchLabels()[key])
+		}
+		for j, e := range selector.GetMatchExpressions() {
+			path := fmt.Sprintf("%s.matchExpressions[%d]", path, j)
+			settings = append(settings, path+".key="+e.GetKey(), path+".operator="+e.GetOperator())
+			if len(e.GetValues()) > 0 {
+				settings = append(settings, path+".values={"+strings.Join(e.GetValues(), ",")+"}")
+			}
+		}
+	}
+	return strings.Join(settings, ",")
 }

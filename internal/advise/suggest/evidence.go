@@ -25,6 +25,7 @@ type evidence struct {
 	*baseline
 	force    bool // insufficient traffic data is accepted
 	targets  []*target
+	whole    *evidence // with the targets of all namespaces; set by inNamespace
 	gateways []*client
 	clients  map[dependency.Client][]*client
 }
@@ -49,6 +50,7 @@ func gatherEvidence(b *baseline, ignored time.Duration, force bool) *evidence {
 func (ev *evidence) inNamespace(namespace string) *evidence {
 	selected := *ev
 	selected.targets = slices.DeleteFunc(slices.Clone(ev.targets), func(t *target) bool { return namespace != "" && t.namespace != namespace })
+	selected.whole = ev
 	return &selected
 }
 

@@ -15,6 +15,7 @@ import (
 
 const (
 	gatewayFilterFlag    = "PILOT_FILTER_GATEWAY_CLUSTER_CONFIG"
+	gatewayFilterTitle   = "Stop sending unused clusters to gateways"
 	headlessListenerFlag = "PILOT_ENABLE_HEADLESS_FILTER_CHAIN_LISTENER"
 )
 
@@ -24,7 +25,7 @@ func (a *advisor) gatewayFilter() []candidate {
 		return nil
 	}
 	note := Note{
-		Kind: GatewayClusterFilter, name: "Gateway cluster filter", Title: "Stop sending unused clusters to gateways",
+		Kind: GatewayClusterFilter, name: "Gateway cluster filter", Title: gatewayFilterTitle,
 		Risk: dependency.GatewayFilterRisk,
 	}
 	if reason := cmp.Or(a.droppedReference(), a.droppedPicker()); reason != "" {
@@ -83,12 +84,33 @@ func (a *advisor) droppedPicker() string {
 			keepsPicker := func(r dependency.Record) bool {
 				return r.Host == pool.Picker.Host && (r.Kind == dependency.Route || r.Source.Kind == "EnvoyFilter")
 			}
-			if !slices.ContainsFunc(a.dependencies.OfApplication(c.ids[0]), keepsPicker) {
-				return fmt.Sprintf("The filter removes the cluster of %s, the %s, so %s.", pool.Picker.Host, pool.Picker, pool.Picker.Consequence())
+			if !slices.ContainsFunc(a.dependencies.OfApplication(c.ids[0]), keepsPicker) && !isReferenced(c.samples[0], pool.Picker.Host) {
+				return fmt.Sprintf("The filter removes the cluster of %s, the %s, so %s. %s", pool.Picker.Host, pool.Picker,
+					pool.Picker.Consequence(), keepPicker(c, pool.Picker.Host))
 			}
 		}
 	}
 	return ""
+}
+
+// isReferenced reports whether an annotation keeps a host's cluster in a gateway, also after an incremental push.
+func isReferenced(gateway *mesh.Proxy, host string) bool {
+	return gateway.View.Behaviours.StableGatewayExtras && slices.ContainsFunc(gateway.View.EnvoyFilters, func(cfg *snapshot.EnvoyFilter) bool {
+		references := strings.Split(cfg.Annotations[dependency.ReferencedServices], ",")
+		isHost := func(reference string) bool { return reference[strings.IndexByte(reference, '/')+1:] == host }
+		return patchesGateway(cfg, gateway) && slices.ContainsFunc(references, isHost)
+	})
+}
+
+// keepPicker returns the steps with which a gateway keeps the cluster of an endpoint picker.
+func keepPicker(gateway *client, host string) string {
+	text := fmt.Sprintf("create an EnvoyFilter in namespace %s with an empty spec and the annotation %s=%s.",
+		gateway.namespace, dependency.ReferencedServices, host)
+	if view := gateway.samples[0].View; !view.Behaviours.StableGatewayExtras {
+		return fmt.Sprintf("To keep the cluster, first upgrade Istio %s, which lacks a fix that is in 1.30.6 and 1.31.2. Then %s",
+			view.Version, text)
+	}
+	return "To keep the cluster, " + text
 }
 
 // headlessListeners replaces the listener for each pod of a headless TCP Service with a filter chain.
@@ -114,6 +136,9 @@ func (a *advisor) headlessListeners() []candidate {
 
 // withFlag completes a change that enables a feature flag of istiod.
 func withFlag(note Note, snap *snapshot.Snapshot, flag string) []candidate {
+	if len(note.Steps) == 0 {
+		note.PreviewFlags = []string{"--set-env", flag + "=true"}
+	}
 	note.Steps = append(note.Steps, "Set "+flag+"=true in istiod's environment.")
 	changed := *snap
 	changed.Overrides = snapshot.Overrides{Env: map[string]string{flag: "true"}}.On(snap.Overrides)

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/advise/capacity"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
@@ -59,13 +60,23 @@ func (a *advisor) addNotes() error {
 		candidates = slices.Concat(candidates,
 			a.serviceExports(costly, users), a.routeExports(a.costlyRoutes(), users), a.unusedNamespaces(users))
 	}
-	before := sizesOf(a.current.Audit)
+	return a.addVerified(candidates)
+}
+
+// addVerified adds the candidates that are worthwhile and safe to the report.
+func (a *advisor) addVerified(candidates []candidate) error {
 	for _, c := range candidates {
 		changed, err := a.measureNote(&c)
 		if err != nil {
 			return err
 		}
-		if !a.isWorthwhile(c.Saving) && (c.Kind != GatewayClusterFilter || 2*c.Saving.Bytes <= before.of(a.gateways).bytes()) {
+		shrinksGateways := false
+		if c.Kind == GatewayClusterFilter {
+			gateways := sizesOf(a.current.Audit).of(a.routers()).bytes()
+			c.GatewayBytes = result.Growth{Base: gateways, Head: gateways - c.Saving.Bytes}
+			shrinksGateways = 2*c.Saving.Bytes > gateways || a.report.forGateways && c.Saving.Bytes > 0
+		}
+		if !a.isWorthwhile(c.Saving) && !shrinksGateways {
 			continue
 		}
 		if reason, err := a.checkNote(&c.Note, changed); err != nil {
@@ -90,6 +101,7 @@ func (a *advisor) measureNote(c *candidate) (*audit.Computation, error) {
 	}
 	c.proxies = changed.Audit.Proxies
 	c.groups = changed.Audit.Groups
+	c.scopes = capacity.ScopeSizesOf(changed.Audit)
 	c.Saving = a.saving(sizesOf(a.current.Audit).inAll(a.views).add(sizesOf(changed.Audit).inAll(a.views), -1))
 	c.Saving.PushBytesPerSecond = a.prices.saving(changed)
 	return changed, nil
@@ -166,7 +178,8 @@ func (a *advisor) peerMetadata() []candidate {
 		Kind: PeerMetadataDiscovery, name: peerMetadataFlag + "=false", Title: "Stop sending workload records to sidecars and gateways",
 		Steps: []string{"Set " + peerMetadataFlag + `: "false" in meshConfig.defaultConfig.proxyMetadata and in any pod that overrides it. ` +
 			"Then restart the pods."},
-		Risk: `The metrics of sidecars and gateways will label peers without a sidecar as "unknown".`,
+		PreviewFlags: []string{"--set-mesh", "defaultConfig.proxyMetadata." + peerMetadataFlag + "=false"},
+		Risk:         `The metrics of sidecars and gateways will label peers without a sidecar as "unknown".`,
 	}, snap}}
 }
 
@@ -291,7 +304,8 @@ func (a *advisor) unusedNamespaces(users map[string]map[string]bool) []candidate
 		Steps: []string{fmt.Sprintf("Add {key: %s, operator: NotIn, values: [%s]} to the matchExpressions of every selector in "+
 			"meshConfig.discoverySelectors. If there is no selector, create one.",
 			corev1.LabelMetadataName, strings.Join(sortedKeys(unused), ", "))},
-		Risk: "istiod will ignore the excluded namespaces, including any future workloads and Istio resources in them.",
+		PreviewFlags: discoveryPreview(a.views, sortedKeys(unused)),
+		Risk:         "istiod will ignore the excluded namespaces, including any future workloads and Istio resources in them.",
 	}, snap}}
 }
 

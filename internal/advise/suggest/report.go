@@ -4,6 +4,7 @@ import (
 	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/advise/capacity"
 	"github.com/mesh-audit/mesh-audit/internal/advise/migration"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/ignore"
@@ -61,17 +62,18 @@ type Report struct {
 	Gaps        []result.Gap        `json:"gaps"`
 	Diagnostics []result.Diagnostic `json:"diagnostics,omitempty"`
 
-	warningKinds     map[string]WarningKind
-	hasDeclined      bool
-	hasUnverified    bool
-	unseen           []string // see UnseenNamespaces
-	hasRequestedLogs bool
-	addOnly          bool
-	inManifests      map[snapshot.Key]bool // the Sidecars that were read from files
-	routed           map[string]bool       // see routedHosts
-	dependencies     *dependency.Index
-	silent           map[string][]string // see recordSilence
-	revised          entryRevisions      // see reviseOwnEntries
+	warningKinds              map[string]WarningKind
+	forGateways, onlyGateways bool // see IsForGateways and HasOnlyGateways
+	hasDeclined               bool
+	hasUnverified             bool
+	unseen                    []string // see UnseenNamespaces
+	hasRequestedLogs          bool
+	addOnly                   bool
+	inManifests               map[snapshot.Key]bool // the Sidecars that were read from files
+	routed                    map[string]bool       // see routedHosts
+	dependencies              *dependency.Index
+	silent                    map[string][]string // see recordSilence
+	revised                   entryRevisions      // see reviseOwnEntries
 
 	current *audit.Computation
 	applied func() (*audit.Computation, error) // the mesh with the listed proposals
@@ -248,6 +250,10 @@ type Note struct {
 	Steps  []string `json:"steps"`
 	Risk   string   `json:"risk"`
 	Saving Saving   `json:"saving"`
+	// The flags with which diff and scope preview the change; omitted if it also needs an edit of a resource.
+	PreviewFlags []string `json:"previewFlags,omitempty"`
+	// For the gateway cluster filter, the configuration of all gateways before and after the change.
+	GatewayBytes result.Growth `json:"gatewayBytes,omitzero"`
 	// Shell commands that perform the steps in a cluster. They omit a Service that must be edited in its repository.
 	Commands []string `json:"commands,omitempty"`
 	// Shell commands that restore the values that Commands overwrites.
@@ -259,6 +265,7 @@ type Note struct {
 	// The sizes after the change.
 	proxies []result.Proxy
 	groups  []result.Group
+	scopes  capacity.ScopeSizes
 }
 
 // Skipped is a change that was considered but is not safe to propose.

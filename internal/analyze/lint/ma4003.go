@@ -26,7 +26,8 @@ var gatewayUnfiltered = &Rule{
 					Object: view.Istiod.Ref(), Field: "spec.template.spec.containers[0].env",
 					Message: "gateways receive clusters that no route uses",
 					Cause: fmt.Sprintf("PILOT_FILTER_GATEWAY_CLUSTER_CONFIG is not enabled. Unused clusters make up %s.", unused) +
-						" The setting has a risk. " + dependency.GatewayFilterRisk + suggestHint,
+						" The setting has a risk. " + dependency.GatewayFilterRisk +
+						" For the saving and the steps, run: kubectl mesh-audit suggest -n " + unused.groups[0].Namespace,
 				}, unused.groups...)
 			}
 		}

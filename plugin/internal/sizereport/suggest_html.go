@@ -57,7 +57,7 @@ func SuggestHTML(w io.Writer, r *suggest.Report, command Commands, input string)
 	}
 	page.Add(blocking, htmlreport.Section{Title: "Missing hosts", Findings: missingFindings(r)}, withAmbientRow(ranking, r.Ambient),
 		hidingSection(r), keptSection(r), levelSection(r), proposals, risks,
-		htmlreport.Section{Title: notesHeading, Findings: noteFindings(r.Notes)}, unused.Section(""), skipped.Section(""),
+		htmlreport.Section{Title: notesHeading, Findings: noteFindings(r.Notes, command)}, unused.Section(""), skipped.Section(""),
 		visibility(titles, meshes...), htmlreport.SizeChanges(sizeChanges(before.Audit, after.Audit)), next, limitations)
 	page.OmitEmptyColumns()
 	return page.Write(w)

@@ -30,6 +30,7 @@ type Commands struct {
 	Suggest, Apply  string
 	SuggestAnywhere string // Suggest with absolute paths
 	Diff            string // includes the manifests if Directory is set; it is then empty if the input has none
+	Preview         string // takes the flags of a setting; it can have several lines
 	Check           string // finds the hosts that the Sidecars omit
 	Snapshot        string // empty if no step needs a snapshot
 	Scope           string // empty unless the saving can be confirmed in a cluster
@@ -160,7 +161,7 @@ func managerOf(r *suggest.Report) (manager string) {
 
 func nextSteps(r *suggest.Report, c Commands) []textui.Note {
 	switch {
-	case len(r.Proposals) == 0 && (r.Traffic != nil || len(r.Notes) == 0) || incomplete(r):
+	case len(r.Proposals) == 0 && (r.Traffic != nil || len(r.Notes) == 0) || incomplete(r) || r.HasOnlyGateways():
 		return nil
 	case r.Traffic == nil:
 		const text = "Verify the changes against the traffic in your cluster's Prometheus, or specify a file with --traffic:"

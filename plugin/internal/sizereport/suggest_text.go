@@ -29,7 +29,7 @@ const (
 // SuggestText writes the saving, the risk and the next steps. With all, it also writes the details of each change.
 // It lists the Sidecars if top limits them.
 func SuggestText(p *textui.Printer, r *suggest.Report, command Commands, all bool, top int) error {
-	page := suggestPage{Report: r, all: all, rows: fewNames}
+	page := suggestPage{Report: r, command: command, all: all, rows: fewNames}
 	if all {
 		page.rows = math.MaxInt
 	}
@@ -41,6 +41,7 @@ func SuggestText(p *textui.Printer, r *suggest.Report, command Commands, all boo
 	p.Blank()
 	printSome(p, missingFindings(r), page.rows, p.Finding)
 	page.printRanking(p)
+	page.printUnsafeFilter(p)
 	page.printKeptImports(p)
 	p.Blank()
 	for _, m := range page.otherWarnings() {
@@ -83,8 +84,9 @@ func printNumberedStep(p *textui.Printer, step textui.Note) {
 // suggestPage is a text report with a limit on the length of its lists.
 type suggestPage struct {
 	*suggest.Report
-	all  bool
-	rows int
+	command Commands
+	all     bool
+	rows    int
 }
 
 // otherWarnings put no host at risk. The default report omits those that a count or the table of kept imports replaces.
@@ -114,7 +116,7 @@ func (r *suggestPage) printRisk(p *textui.Printer) {
 // shownNotes counts the changes other than Sidecars that get their steps. By default, only those that save more than Sidecars do.
 func (r *suggestPage) shownNotes() int {
 	shown := len(r.Notes)
-	if i := slices.IndexFunc(r.Ranking, func(c suggest.Change) bool { return c.Kind == suggest.Sidecars }); i >= 0 && !r.all {
+	if i := slices.IndexFunc(r.Ranking, func(c suggest.Change) bool { return c.Kind == suggest.Sidecars }); i >= 0 && !r.all && !r.IsForGateways() {
 		shown = i
 	}
 	return min(shown, r.rows)
@@ -137,20 +139,28 @@ func (r *suggestPage) printHiding(p *textui.Printer) {
 }
 
 func (r *suggestPage) printChanges(p *textui.Printer) {
-	findings := noteFindings(r.Notes[:r.shownNotes()])
+	findings := noteFindings(r.Notes[:r.shownNotes()], r.command)
 	if len(findings) == 0 {
 		return
 	}
-	section := p.Section(notesHeading)
+	heading := notesHeading
+	if r.HasOnlyGateways() {
+		heading = "How to make the change"
+	}
+	section := p.Section(heading)
 	for _, f := range findings {
 		section.Text(f.Headline)
 		section.Indent().Notes(f.Notes...)
 	}
 }
 
+func (r *suggestPage) listsRemarks() bool {
+	return r.all || len(r.Proposals) == 0 && !r.HasOnlyGateways()
+}
+
 // printRemarks lists the unused hosts and the skipped proposals. The default report needs them only to explain a lack of proposals.
 func (r *suggestPage) printRemarks(p *textui.Printer) {
-	if !r.all && len(r.Proposals) > 0 {
+	if !r.listsRemarks() {
 		return
 	}
 	var unused, skipped []string
@@ -179,9 +189,11 @@ func (r *suggestPage) printRest(p *textui.Printer) {
 		}
 	}
 	add(len(r.Proposals), "Sidecar", "Sidecars")
-	add(len(noteFindings(r.Notes)), "other change", "other changes")
-	add(len(r.Unused), "Sidecar with unused hosts", "Sidecars with unused hosts")
-	add(len(r.Skipped), "skipped proposal", "skipped proposals")
+	if !r.HasOnlyGateways() {
+		add(len(noteFindings(r.Notes, r.command)), "other change", "other changes")
+		add(len(r.Unused), "Sidecar with unused hosts", "Sidecars with unused hosts")
+		add(len(r.Skipped), "skipped proposal", "skipped proposals")
+	}
 	add(len(r.Warnings)-len(r.WarningsOf(suggest.MightOmitHost))-len(r.otherWarnings()), "warning", "warnings")
 	add(len(r.Gaps)-len(blocking), "limitation", "limitations")
 	if len(omitted) > 0 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/advise/suggest"
+	"github.com/mesh-audit/mesh-audit/internal/lib/shell"
 	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 	"github.com/mesh-audit/mesh-audit/report/htmlreport"
 )
@@ -52,6 +53,9 @@ func verdict(r *suggest.Report) htmlreport.Message {
 	if len(r.Missing) == 0 && len(r.Ranking) > 0 && r.Ranking[0].Kind != suggest.Sidecars && pushSavingText(r) == "" {
 		m.Text = fmt.Sprintf("%s to cut proxy configuration by %s. %s", r.Notes[0].Title, percent(r.Notes[0].Saving.Bytes, r.Bytes), m.Text)
 	}
+	if r.HasOnlyGateways() {
+		m.Text = gatewayVerdict(r)
+	}
 	m.Text = pushSavingText(r) + m.Text
 	if len(r.Missing) > 0 {
 		m.Style, m.Label, m.Text = textui.Error, "MISSING HOSTS:", missingText(r)+" "+m.Text
@@ -92,6 +96,7 @@ func missingText(r *suggest.Report) string {
 func alerts(r *suggest.Report, isBrief bool) []htmlreport.Message {
 	var out []htmlreport.Message
 	switch t := r.Traffic; {
+	case r.HasOnlyGateways() && (t == nil || len(r.Notes) == 0): // routes decide what a gateway needs
 	case t == nil:
 		out = append(out, htmlreport.Message{
 			Style: textui.Warning, Label: "No traffic data:", Text: "these changes keep the hosts that the manifests refer to, " +
@@ -99,6 +104,9 @@ func alerts(r *suggest.Report, isBrief bool) []htmlreport.Message {
 		})
 	case len(r.Proposals)+len(r.Notes) > 0 && !incomplete(r):
 		out = append(out, htmlreport.Message{Style: textui.Success, Label: "Verified:", Text: verifiedText(r, isBrief)})
+	}
+	if r.HasOnlyGateways() {
+		return out
 	}
 	return append(out, warningMessages(r, suggest.MightOmitHost)...)
 }
@@ -190,7 +198,7 @@ func hidingHeading(n *suggest.Note) string {
 }
 
 // noteFindings omits the change that hides unused Services, which has its own section.
-func noteFindings(changes []suggest.Note) []textui.Finding {
+func noteFindings(changes []suggest.Note, c Commands) []textui.Finding {
 	var out []textui.Finding
 	for _, n := range changes {
 		if n.HidesUnused() {
@@ -200,7 +208,11 @@ func noteFindings(changes []suggest.Note) []textui.Finding {
 		for _, step := range n.Steps {
 			notes = append(notes, textui.Note{Label: "change", Text: step})
 		}
-		out = append(out, textui.Finding{Headline: n.Title, Notes: append(notes, textui.Note{Label: "risk", Text: n.Risk})})
+		notes = append(notes, textui.Note{Label: "risk", Text: n.Risk})
+		if len(n.PreviewFlags) > 0 && c.Preview != "" {
+			notes = append(notes, textui.Note{Label: "check", Text: "Preview the change:", Code: c.Preview + " " + shell.Join(n.PreviewFlags...)})
+		}
+		out = append(out, textui.Finding{Headline: n.Title, Notes: notes})
 	}
 	return out
 }

@@ -1,0 +1,42 @@
+package suggest
+
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+)
+
+// routers returns the gateways without the waypoints.
+func (ev *evidence) routers() []*client {
+	return slices.DeleteFunc(slices.Clone(ev.gateways), func(c *client) bool { return c.samples[0].Kind != mesh.RouterProxy })
+}
+
+// selectsGateways reports whether the options ask about a namespace that has gateways.
+func (o *Options) selectsGateways(ev *evidence) bool {
+	return !o.isAboutSidecars() && slices.ContainsFunc(ev.routers(), func(c *client) bool { return c.namespace == o.Namespace })
+}
+
+// addGatewayFilter verifies the filter with the clients of all namespaces, because it applies to every gateway.
+func (a *advisor) addGatewayFilter() error {
+	whole := newAdvisor(newProposer(a.invocation, a.whole, a.omitted))
+	whole.prices = a.prices
+	return whole.addVerified(whole.gatewayFilter())
+}
+
+// IsForGateways reports whether the selected namespace has gateways.
+func (r *Report) IsForGateways() bool { return r.forGateways }
+
+// HasOnlyGateways reports whether the selected namespace has gateways, and no sidecars.
+func (r *Report) HasOnlyGateways() bool { return r.onlyGateways }
+
+// GatewayFilter returns the proposal of the gateway cluster filter, or why it is unsafe.
+// Both are nil if the filter is already on, or would save little.
+func (r *Report) GatewayFilter() (*Note, *Skipped) {
+	if i := slices.IndexFunc(r.Notes, func(n Note) bool { return n.Kind == GatewayClusterFilter }); i >= 0 {
+		return &r.Notes[i], nil
+	}
+	if i := slices.IndexFunc(r.Skipped, func(s Skipped) bool { return s.Subject == gatewayFilterTitle }); i >= 0 {
+		return nil, &r.Skipped[i]
+	}
+	return nil, nil
+}

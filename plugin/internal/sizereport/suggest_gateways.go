@@ -1,0 +1,33 @@
+package sizereport
+
+import (
+	"fmt"
+
+	"github.com/mesh-audit/mesh-audit/internal/advise/suggest"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
+)
+
+// gatewayVerdict is the headline for a namespace that has gateways, and no sidecars.
+func gatewayVerdict(r *suggest.Report) string {
+	note, skipped := r.GatewayFilter()
+	switch {
+	case note != nil:
+		size := note.GatewayBytes
+		return fmt.Sprintf("The gateway cluster filter would cut the configuration of all gateways by %s (%s to %s).",
+			percent(-size.Delta(), size.Base), textui.Bytes(size.Base), textui.Bytes(size.Head))
+	case skipped != nil:
+		return unsafeFilterText(skipped)
+	}
+	return "No changes to propose: the gateway cluster filter is already on, or would save nothing."
+}
+
+func unsafeFilterText(skipped *suggest.Skipped) string {
+	return "The gateway cluster filter (PILOT_FILTER_GATEWAY_CLUSTER_CONFIG) is not safe yet. " + skipped.Reason
+}
+
+// printUnsafeFilter explains the missing row of the ranking, unless the headline or the list of skipped proposals does.
+func (r *suggestPage) printUnsafeFilter(p *textui.Printer) {
+	if _, skipped := r.GatewayFilter(); skipped != nil && !r.HasOnlyGateways() && !r.listsRemarks() {
+		p.Text(unsafeFilterText(skipped))
+	}
+}
