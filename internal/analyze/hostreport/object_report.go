@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	networking "istio.io/api/networking/v1alpha3"
+	security "istio.io/api/security/v1beta1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
@@ -62,6 +63,8 @@ func (x *objectExplainer) rowOf(p *mesh.Proxy, group *result.Group) result.HostG
 	case row.Knows && row.Because.Text == "":
 		row.Because = result.Cause{Text: "the proxy's configuration includes it"}
 	case row.Knows:
+	case p.Kind == mesh.ZtunnelProxy && x.setsAmbientMTLS():
+		row.Knows, row.Because = true, result.Cause{Text: "it sets the mTLS mode of pods in ambient mode"}
 	case x.removesFrom(p):
 		row.Knows, row.Because = true, result.Cause{Text: "it selects the proxy, and has a patch that removes configuration"}
 	default:
@@ -95,6 +98,17 @@ func (x *objectExplainer) whyMerged(p *mesh.Proxy, group *result.Group) (why res
 		}
 	}
 	return why, false
+}
+
+// setsAmbientMTLS finds a PeerAuthentication that ztunnel receives only as the shared STRICT policy, which has no source.
+func (x *objectExplainer) setsAmbientMTLS() bool {
+	if x.object.Kind != "PeerAuthentication" || x.view.Ambient == nil {
+		return false
+	}
+	isObject := func(policy *snapshot.Config[*security.PeerAuthentication]) bool { return x.shares.is(policy.Ref()) }
+	return slices.ContainsFunc(x.view.Ambient.Pods, func(pod *snapshot.Pod) bool {
+		return mesh.IsAmbient(pod) && slices.ContainsFunc(x.view.PeerAuthentications(pod.Namespace, mesh.LabelsOf(pod.Labels)), isObject)
+	})
 }
 
 // removesFrom reports an EnvoyFilter that selects a proxy and has a REMOVE patch for its kind. No xDS resource names such a patch.
