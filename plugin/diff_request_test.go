@@ -68,6 +68,7 @@ func TestEachKeyEqualsItsFlag(t *testing.T) {
 	samples := map[string]string{
 		"recursive": "true", "istio-version": "1.30.1", "mesh-config": "mesh.yaml", "set-env": "A=b,c", "var": "A=b,c", "jwks-bytes": "99",
 		"chart-dir": ".", "known-host": "charts.example.com", "remote": "east=dir", "namespace": "shop", "traffic": "calls.csv",
+		"set-mesh": "trustDomainAliases={a,b}",
 	}
 	withoutFlag := []string{"lint-fail-on", "capacity-fail-on", "releases", "environments", "default-environment"}
 	for _, key := range slices.Concat(settings.PathKeys, settings.Keys) {

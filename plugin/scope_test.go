@@ -23,7 +23,7 @@ func TestScopeQuestions(t *testing.T) {
 		`(?s)25 of 27 proxies.*\n16 [^\n]* 10 .*no Sidecar applies.*\n5 +data/kafka +8 .*\n4 .*a gateway receives.*istiod pushes`,
 		`25 proxies poll DNS`, `LARGEST RESOURCES`,
 		`egress host "\./\*" imports`, `the Sidecar does not import`, `SERVICE FQDN`, `ClustersConfigDump`, `Service visibility`,
-		`edge/egress +1 `, `Headless Service data/kafka causes`, `^3 proxies receive`,
+		`edge/egress +1 `, `^27 proxies receive 1\.\d MB`, `Headless Service data/kafka causes`, `^3 proxies receive`,
 		`Sidecars`, `kind: Sidecar`, `Push cost`, `istiod has enough memory`,
 		`(?s)1 ztunnel added.*Push cost: [1-9]`, `(?s)Proxy configuration: \+.*Push cost: [1-9]`, `MA3013`,
 	}

@@ -242,7 +242,7 @@ func TestMemoryUnits(t *testing.T) {
 func TestWhatIfErrors(t *testing.T) {
 	for text, want := range map[string]string{
 		"replicas":                "must be NAME=VALUE",
-		"pods=3":                  "use replicas, connections",
+		"pods=3":                  "use nodes, replicas, connections",
 		"connections=x3x":         "whole number",
 		"connections=x0":          "positive multiplier",
 		"connections=NaN":         "whole number",

@@ -74,6 +74,7 @@ var onlyHere = map[string][]string{
 	"sigs.k8s.io/kustomize":        {"internal/load/render/kustomize", "internal/dev/dist", "internal/dev/repotest"},
 	"helm.sh/helm": {
 		"internal/load/render/helm", "internal/load/render/download", "internal/load/render/helmfile", "internal/dev/repotest",
+		"internal/model/meshsetting", // only the parser of --set
 	},
 	"github.com/envoyproxy/go-control-plane": {
 		"internal/trace/calls", "internal/analyze/cause", "internal/predict/envoy", "internal/analyze/explain", "internal/trace/follow", "internal/predict/sent", "internal/analyze/verify", "internal/predict/xds", "internal/predict/xds/",
