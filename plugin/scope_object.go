@@ -151,7 +151,7 @@ func (o *scopeOptions) reportObject(g *global, in *input.Mesh, object *snapshot.
 }
 
 func hostsOf(snap *snapshot.Snapshot, object *snapshot.Meta) (hosts []string) {
-	cluster := snap.In(object.Cluster)
+	cluster := snap.OfCluster(object.Cluster)
 	if entry := snapshot.Find(cluster.ServiceEntries, object.Key()); entry != nil {
 		return entry.Spec.GetHosts()
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	networking "istio.io/api/networking/v1alpha3"
+	security "istio.io/api/security/v1beta1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/cause"
@@ -112,6 +113,8 @@ func (x *objectExplainer) whyNotConfigured(p *mesh.Proxy, g *result.Group) resul
 	case *networking.EnvoyFilter:
 		why = cmp.Or(x.whyNotSelected(p, scope.EnvoyFilterPolicy{EnvoyFilter: spec}),
 			&result.Cause{Field: "spec.configPatches", Text: "none of its patches adds to or changes the proxy's configuration"})
+	case *security.PeerAuthentication:
+		why = x.whyNoPeerAuthentication(p, spec)
 	case scope.Policy:
 		why = x.whyNotSelected(p, spec)
 	default:
@@ -181,6 +184,29 @@ func (x *objectExplainer) whyNotSelected(p *mesh.Proxy, policy scope.Policy) *re
 		return &result.Cause{Text: "a waypoint uses only the resources that have targetRefs"}
 	}
 	return &result.Cause{Text: "its selector does not match the pod's labels"}
+}
+
+func (x *objectExplainer) whyNoPeerAuthentication(p *mesh.Proxy, spec *security.PeerAuthentication) *result.Cause {
+	selector := spec.GetSelector().GetMatchLabels()
+	switch elsewhere := x.whyOtherNamespace(p); {
+	case p.Kind == mesh.ZtunnelProxy:
+		return &result.Cause{Text: "it applies to no pod in ambient mode"}
+	case p.Kind != mesh.SidecarProxy:
+		return &result.Cause{Text: "it configures only the inbound listeners of sidecars, and ztunnel"}
+	case elsewhere != nil:
+		return elsewhere
+	case len(selector) > 0 && x.object.Namespace != p.Namespace:
+		return &result.Cause{Field: "spec.selector", Text: "with a selector, it applies only in its own namespace"}
+	case !p.Labels.Include(selector):
+		return &result.Cause{Text: "its selector does not match the pod's labels"}
+	}
+	for _, other := range x.view.PeerAuthentications(p.Namespace, p.Labels) {
+		isSameLevel := (len(selector) == 0) == (len(other.Spec.GetSelector().GetMatchLabels()) == 0)
+		if other.Namespace == x.object.Namespace && other.Name != x.object.Name && isSameLevel {
+			return takesPrecedence(other.Ref())
+		}
+	}
+	return nil
 }
 
 func (x *objectExplainer) whyNoRule(p *mesh.Proxy, g *result.Group) *result.Cause {
