@@ -128,7 +128,7 @@ func (o *scopeOptions) namedObject(g *global, in *input.Mesh) (object *snapshot.
 	case isProxyQuestion && (object.Kind != "ServiceEntry" || o.host != ""):
 		return nil, usageError("%s is not a proxy. Its report requires -o text, json or yaml, "+
 			"and cannot be combined with --by, --type, --host, --resources or --details", o.objects[0].typed)
-	case object.Kind == "Service":
+	case object.Kind == "Service" && noProxy != nil:
 		g.notef("note: %s selects no pods with a proxy. Showing which proxies receive it.", o.objects[0].typed)
 	}
 	return object, nil

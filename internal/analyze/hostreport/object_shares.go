@@ -100,7 +100,7 @@ func (x *shareReader) shareOf(xdsType string, resource *result.Resource) (s shar
 		}
 		found = true
 		switch {
-		case xdsType == "lds":
+		case xdsType == "lds" && part.Service == "" && resource.Service == "": // a service has its filter chains anyway
 			s.bytes += part.Bytes
 		case xdsType == "cds" && envoy.ParseClusterName(resource.Name).Subset != "":
 			s.bytes, s.isSubset = resource.Bytes, true

@@ -116,8 +116,9 @@ func (r *suggestPage) printRisk(p *textui.Printer) {
 // shownNotes counts the changes other than Sidecars that get their steps. By default, only those that save more than Sidecars do.
 func (r *suggestPage) shownNotes() int {
 	shown := len(r.Notes)
-	if i := slices.IndexFunc(r.Ranking, func(c suggest.Change) bool { return c.Kind == suggest.Sidecars }); i >= 0 && !r.all && !r.IsForGateways() {
-		shown = i
+	sidecars := slices.IndexFunc(r.Ranking, func(c suggest.Change) bool { return c.Kind == suggest.Sidecars })
+	if sidecars >= 0 && !r.all && !r.IsForGateways() {
+		shown = sidecars
 	}
 	return min(shown, r.rows)
 }
