@@ -49,7 +49,8 @@ func changedSettings(earlier, current []result.ControlPlane) (variables, fields 
 		if i < 0 {
 			continue
 		}
-		if was.Version != current[i].Version {
+		isAssumed := was.VersionAssumed && current[i].VersionAssumed
+		if was.Version != current[i].Version && !isAssumed {
 			variables = append(variables, VersionSetting)
 		}
 		variables = appendChanged(variables, was.Flags, current[i].Flags)
