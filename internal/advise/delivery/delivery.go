@@ -131,10 +131,11 @@ type Options struct {
 // Extent is a part of a repository.
 type Extent int
 
-// The extents. OnlyInput is enough to name places, but not to check an edit.
+// The extents.
 const (
 	WholeRepository Extent = iota
-	OnlyInput
+	OtherReaders           // of the input's files, which is enough to check a repair
+	OnlyInput              // enough to name places
 )
 
 // Repository is the state of the files before the changes.

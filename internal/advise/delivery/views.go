@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"slices"
 
@@ -249,6 +250,9 @@ func (sc *scanner) viewSurroundings(ctx context.Context) (*view, error) {
 	}
 	options := sc.optionsFor(sc.nameOf(dir))
 	options.Network = render.NetworkDenied
+	if sc.options.Extent == OtherReaders {
+		options.OnlyReadersOf = sc.filesOfViews()
+	}
 	v, err := sc.addView(ctx, "", options)
 	if err != nil && ctx.Err() == nil {
 		sc.unreadEnvironment = fmt.Sprintf("Fix the error that stopped the search for environments: %v.", err)
@@ -256,6 +260,20 @@ func (sc *scanner) viewSurroundings(ctx context.Context) (*view, error) {
 		return &view{}, nil
 	}
 	return v, err
+}
+
+// filesOfViews returns a test for the files that the known views read, including all files of their charts.
+func (sc *scanner) filesOfViews() func(name string) bool {
+	isRead := map[string]bool{}
+	for _, v := range sc.views {
+		for _, d := range v.deployers {
+			maps.Copy(isRead, d.reads)
+		}
+	}
+	return func(name string) bool {
+		isInChart := isRead[slashpath.Join(slashpath.Dir(name), "Chart.yaml")]
+		return isInChart || slices.ContainsFunc(inputsFor(name), func(input string) bool { return isRead[input] })
+	}
 }
 
 func hasTooManyEntries(dir string) bool {

@@ -326,7 +326,9 @@ func (s *step) build(ctx context.Context, b *kustomize.Build) ([]source.Document
 	b.Network = b.Network || s.store.Downloads != nil
 	b.Hosts = cmp.Or(b.Hosts, s.store.Hosts)
 	b.Chart = func(chart kustomize.Chart) ([]source.Document, bool) { return s.kustomizeChart(ctx, &chart) }
-	b.Skip = s.skipsBuild
+	b.Skip = func(files map[string][]byte, err error) bool {
+		return s.skipsBuild(files, err) || s.isNoReader(files, err)
+	}
 	b.FilterResource = s.withoutInvalidDocuments
 	first := len(s.releases)
 	out, err := b.Run(ctx, s.Pool)
