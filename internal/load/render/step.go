@@ -177,7 +177,10 @@ func (s *step) assume(format string, args ...any) {
 
 // fail reports an error. The directories might contain more inputs than the step has read.
 func (s *step) fail(err error, dirs ...source.Path) {
-	failed := release.Release{Digest: s.inputDigest(dirs...)}
+	var failed release.Release
+	if s.OnlyReadersOf == nil { // a search for readers compares no revisions, and the digest reads every input again
+		failed.Digest = s.inputDigest(dirs...)
+	}
 	build, isBuild := errors.AsType[*buildError](err)
 	if isBuild {
 		failed.InvalidResources = build.invalidResources
@@ -365,7 +368,11 @@ func (s *step) build(ctx context.Context, b *kustomize.Build) ([]source.Document
 		s.reportDownload(s.object, b.Dir.String(), downloadFailure("a remote Kustomize resource", err), kustomize.IsTemporary(err))
 	}
 	if err != nil {
-		return nil, &buildError{dir: b.Dir, invalidResources: invalidResources(out.Resources), cause: err, isDownload: isDownload}
+		failure := &buildError{dir: b.Dir, cause: err, isDownload: isDownload}
+		if s.OnlyReadersOf == nil {
+			failure.invalidResources = invalidResources(out.Resources)
+		}
+		return nil, failure
 	}
 	if s.Tree != nil {
 		s.attributeBuild(b.Dir, out)
