@@ -73,7 +73,7 @@ func TestAdviceNamesTheResourceToEdit(t *testing.T) {
 		},
 		"new backend":    {route("shop/site", "name: web"), route("shop/site", "name: stock, namespace: data"), grant},
 		"new route":      {gateway, route("shop/site", "name: stock, namespace: data"), grant},
-		"rejected route": {gateway, route("data/site", "name: stock"), "Next: Correct or revert the change to HTTPRoute data/site."},
+		"rejected route": {gateway, route("data/site", "name: stock"), "Next: Add an allowedRoutes selector for namespaces shop and data to"},
 		"denied backend": {denyAll + granted + route("shop/site", "name: web"),
 			denyAll + granted + route("shop/site", "name: stock, namespace: data"), "It lets shop/public-istio reach data/stock on port 80."},
 		"subset": {versioned("v1"), versioned("v2"), "Next: Correct or revert the edit to Deployment shop/worker."},

@@ -78,7 +78,7 @@ func TestRepairIsNeverTooWide(t *testing.T) {
 	}{
 		"policy of a namespace": {everything, worker, []string{`name: worker-to-stock-`, `selector: \{matchLabels: \{app: stock\}\}`}},
 		"default account": {everything + stockPolicy(ruleFor("web", "methods: [GET]")), unnamed,
-			[]string{`No rule of AuthorizationPolicy data/stock allows`, `uses the default service account`, `!To keep`}},
+			[]string{`Allow only these requests in AuthorizationPolicy data/stock`, `uses the default service account`, `!To keep`}},
 		"misspelled host": {entry, workerCalling("https://api.curency.example.com"), []string{`might be a misspelling`, `!To keep`}},
 		"short name of a Service": {meshtest.Object("Sidecar", "shop/default", "egress: [{hosts: [./*]}]"), worker,
 			[]string{`edits Sidecar shop/default`, `!kind: ServiceEntry`}},

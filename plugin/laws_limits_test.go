@@ -157,9 +157,9 @@ func TestAdviceForHTTPHostThatTheGatewayLacks(t *testing.T) {
 	plaintext := strings.NewReplacer("443", "80", "name: tls", "name: http", "protocol: TLS", "protocol: HTTP", "tls: [", "http: [",
 		"tls: {mode: PASSTHROUGH}, ", "", ", sniHosts: [api.bank.example]", "")
 	broken := plaintext.Replace(replacedOnce(t, egressFeature, "maps.example, api.bank.example", "maps.example"))
-	const advice = "Next: Correct or revert the change to VirtualService shop/bank.*no host of Gateway edge/outbound"
+	const advice = "no host of Gateway edge/outbound"
 	runLawCases(t, plaintext.Replace(lawMesh), []lawCase{
-		{name: "real clients", head: broken, want: breaks, pattern: advice},
+		{name: "real clients", head: broken, want: breaks, pattern: "Next: Add api.bank.example to the hosts of Gateway edge/outbound"},
 		{name: "assumed clients", head: broken, part: noWorkloads, want: noVerdict, pattern: advice},
 	})
 }

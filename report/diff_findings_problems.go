@@ -71,7 +71,7 @@ func (v *diffView) completeStep(f *changeFinding, isFirst bool) {
 	step := nextStep{why: f.next.why, text: f.next.text, remedy: f.next.remedy, manifests: f.next.manifests}
 	if isFirst {
 		step.exitCodeHint = v.generalStep().exitCodeHint
-		step = v.withSaveAgain(step)
+		step = v.withGuessedNamespace(v.withSaveAgain(step))
 	}
 	isRepaired := len(v.Repair) > 0 && f.label != textui.Incomplete
 	if isRepaired {

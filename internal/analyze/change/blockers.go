@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -23,7 +24,10 @@ func (a *Analysis) addMissingEntries(d *result.Diff) {
 	for i := range d.Calls {
 		c := &d.Calls[i]
 		a.markStaleRoute(d, c)
-		if c.After.Reason == declared.RouteNotApplied && len(c.Why) > 0 {
+		if c.Fate != result.CallUnreachable || len(c.Why) == 0 {
+			continue
+		}
+		if c.After.Reason == declared.RouteNotApplied || c.Why[0].Requires.Kind == "Gateway" {
 			addMissingHost(a.networks[reach.Head].Mesh, c)
 		}
 	}
@@ -32,11 +36,14 @@ func (a *Analysis) addMissingEntries(d *result.Diff) {
 // addMissingHost describes what the Gateway of a new route needs in order to accept that route's host.
 func addMissingHost(m *mesh.Mesh, c *result.CallChange) {
 	blocker, namespace := &c.Why[0], c.Declaration.Object.Namespace
-	if blocker.Object.Kind == "Gateway" {
-		blocker.Missing = missingServerHost(snapshot.Find(m.Snapshot.Gateways, inventory.KeyOf(blocker.Object)), c.Host, namespace)
+	if !blocker.Requires.IsZero() { // the declaration can be a client's
+		namespace = blocker.Object.Namespace
+	}
+	gateway := cmp.Or(blocker.Requires, blocker.Object)
+	if gateway.Kind == "Gateway" {
+		blocker.Missing = missingServerHost(snapshot.Find(m.Snapshot.Gateways, inventory.KeyOf(gateway)), c.Host, namespace)
 		return
 	}
-	gateway := blocker.Object
 	for _, idle := range m.Idle {
 		if idle.Object == blocker.Object && idle.Field == blocker.Field && idle.By.Kind == snapshot.GatewayKind {
 			gateway = idle.By

@@ -1,7 +1,6 @@
 package verdict
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -53,14 +52,18 @@ func incompleteLists(d *result.Diff) map[*result.Ref]string {
 	for i := range d.Calls {
 		for j := range d.Calls[i].Why {
 			c := &d.Calls[i].Why[j]
-			switch kind := cmp.Or(c.Requires.Kind, c.Object.Kind); {
+			object := &c.Object
+			if !c.Requires.IsZero() {
+				object = &c.Requires
+			}
+			switch {
 			case c.Missing == "" || c.Word == result.CauseStaleRoute:
-			case kind == "Gateway":
-				lists[&c.Object] = "spec.servers[0].hosts"
-			case !c.Requires.IsZero():
-				lists[&c.Requires] = "spec.listeners"
+			case object.Kind == "NetworkPolicy":
+				lists[object] = c.Field
+			case object.Kind == "Gateway":
+				lists[object] = "spec.servers[0].hosts"
 			default:
-				lists[&c.Object] = c.Field
+				lists[object] = "spec.listeners"
 			}
 		}
 	}
