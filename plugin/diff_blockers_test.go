@@ -116,3 +116,20 @@ func TestNextStepCitesTheOverlayThatReplacesAList(t *testing.T) {
 		t.Errorf("exit status %d after following the advice\n%s%s", status, stdout, stderr)
 	}
 }
+
+func TestRemovedReleaseOfASharedChartCitesItsValues(t *testing.T) {
+	release := func(name string) string {
+		return customResource("argoproj.io/v1alpha1", "Application", "argocd/"+name, "destination: {namespace: shop}, "+
+			"source: {repoURL: 'https://git.example.com/deploy.git', path: chart, helm: {valueFiles: [../values/"+name+".yaml]}}")
+	}
+	commitAll(t, repository{
+		"chart/Chart.yaml":         "apiVersion: v2\nname: app\nversion: 1.0.0\n",
+		"chart/templates/app.yaml": strings.ReplaceAll(httpApplication("shop/NAME"), "NAME", "{{ .Values.name }}"),
+		"values/cart.yaml":         "name: cart\n",
+		"values/tax.yaml":          "name: tax\n",
+		"mesh.yaml":                openMesh + release("cart") + release("tax"),
+	})
+	write(t, "mesh.yaml", openMesh+release("cart"))
+	_, stdout, _ := run(t, "diff", "--base", "HEAD", "-f", "mesh.yaml", "--fail-on", "lost")
+	expectText(t, stdout, `values/tax.yaml`, `!chart/templates`)
+}

@@ -164,6 +164,30 @@ func (s *step) attributeChanges(r *release.Release, current *renderedChart, docs
 	}
 }
 
+// removedReleases points the resources of a removed release to its own values file, if other releases keep using its templates.
+func removedReleases(base, head map[string]*renderedChart) (edits []Edit) {
+	for _, key := range slices.Sorted(maps.Keys(base)) {
+		old := base[key]
+		if head[key] != nil || len(old.values) == 0 {
+			continue
+		}
+		own := old.values[len(old.values)-1].Source
+		isOwn := func(file helm.ValuesFile) bool { return file.Source.File == own.File }
+		isShared, isKept := false, false
+		for _, chart := range head {
+			isShared = isShared || chart.templates == old.templates
+			isKept = isKept || slices.ContainsFunc(chart.values, isOwn)
+		}
+		if !isShared || isKept || own.File == "" {
+			continue
+		}
+		for id := range old.resources {
+			edits = append(edits, Edit{id, own})
+		}
+	}
+	return edits
+}
+
 // builtKustomization is what a later revision needs to know about a build.
 type builtKustomization struct {
 	key         string

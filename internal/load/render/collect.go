@@ -96,6 +96,9 @@ func (r *run) collect(roots []*entry, steps []*step) {
 		}
 		summary.Deprecations = append(summary.Deprecations, s.deprecations...)
 	}
+	if len(steps) > 0 && steps[0].Base != nil {
+		summary.Removed = append(removedReleases(steps[0].Base.charts, summary.charts), summary.Removed...) // the last edit wins
+	}
 	if len(summary.Unset) > 0 {
 		out.Gaps = append(out.Gaps, placeholderGap(summary.Unset))
 	}
