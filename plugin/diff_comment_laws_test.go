@@ -57,8 +57,8 @@ func routeTo(host, subset, timeout string) string {
 
 var commentEnvironments = []string{"dev", "prod", "staging"}
 
-// generatedChange returns two revisions with up to ten edits, each in all environments or in one. The environments differ in their numbers of pods.
-// If copied is set, an environment "zone" has the same files as that one.
+// generatedChange returns two revisions with up to ten edits, each in all environments or in one.
+// The environments differ in their numbers of pods. If copied is set, an environment "zone" has the same files as that one.
 func generatedChange(seed uint64, copied string) []repository {
 	random := rand.New(rand.NewPCG(seed, 1))
 	settings := "fail-on: [lost, unreachable, size>50kB]\nenvironments:\n"

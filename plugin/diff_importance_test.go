@@ -207,7 +207,8 @@ func checkCauses(t *testing.T, text string, d *result.Diff, edits []storeEdit, a
 		if exceeds(alone[e]) {
 			large = append(large, e.resource)
 		}
-		if alone[e].Result == result.GateFailed && !strings.Contains(text, e.resource) {
+		decides := alone[e].Gates[0].Result == result.GateFailed || exceeds(alone[e]) && exceeds(d) // other edits can offset growth
+		if decides && !strings.Contains(text, e.resource) {
 			unnamed = append(unnamed, e.resource)
 		}
 	}

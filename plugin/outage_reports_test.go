@@ -95,7 +95,7 @@ func TestOutageUndiscoveredNamespace(t *testing.T) {
 		return selectors + meshtest.Namespace("tools", labels) + meshtest.Workload{Name: "tools/job"}.String()
 	}
 	hidden, visible := tools("hidden: x, istio-injection: enabled"), tools("istio-injection: enabled")
-	m.diff(tools("hidden: x"), hidden, 3, "istio-ca-root-cert")
+	m.expect(3, "istio-ca-root-cert", "diff", m.file(tools("hidden: x")), m.file(hidden), "--fail-on", "lost", "--all")
 	m.diff(visible, hidden, 0, "") // the ConfigMap remains
 	m.lint(hidden, "may not start in namespace tools")
 	m.lint(hidden+"---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: istio-ca-root-cert, namespace: tools}}", "")

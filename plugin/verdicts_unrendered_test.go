@@ -259,7 +259,7 @@ func TestHeadlineCountsASharedReasonOnce(t *testing.T) {
 	base[second] = strings.Replace(base[access], "name: api", "name: second", 1)
 	commitAll(t, base, base.edited(t, access, "sa/a", "sa/b").edited(t, second, "sa/a", "sa/b"))
 	_, stdout, _ := run(t, "diff", "--base", "HEAD^", "-o", "markdown")
-	if !strings.Contains(stdout, "(also in 1 other place)") || !strings.Contains(stdout, second) {
+	if strings.Count(stdout, "INCOMPLETE") != 1 || !strings.Contains(stdout, access) || !strings.Contains(stdout, second) {
 		t.Error(stdout)
 	}
 }

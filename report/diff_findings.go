@@ -74,12 +74,28 @@ type variant struct{ environment, text string }
 // sentence returns the text with the variants, without a final period.
 func (f *changeFinding) sentence() string {
 	groups := groupBy(f.variants, func(v variant) string { return v.text })
+	names := func(variants []variant) string {
+		return environmentsText(mapped(variants, func(v variant) string { return v.environment }))
+	}
 	if len(groups) <= 1 {
 		return f.text + cmp.Or(f.variants...).text
 	}
-	return f.text + joinEnvironments(mapped(groups, func(same []variant) string {
-		return same[0].text + " in " + environmentsText(mapped(same, func(v variant) string { return v.environment }))
-	}))
+	if f.text != "" {
+		return f.text + joinEnvironments(mapped(groups, func(same []variant) string { return same[0].text + " in " + names(same) }))
+	}
+	// The variants are whole sentences. Only an exceeded limit is worth one for each environment.
+	shown, rest := split(groups, 1)
+	if f.kind == problemFinding {
+		shown, rest = split(groups, namedEnvironments)
+	}
+	sentences := mapped(shown, func(same []variant) string { return "In " + names(same) + ", " + lowerFirst(same[0].text) })
+	if len(rest) > 0 {
+		sentences = append(sentences, "This also applies to "+names(slices.Concat(rest...))+", with other figures")
+	}
+	if f.kind == problemFinding { // it follows a label
+		return lowerFirst(strings.Join(sentences, ". "))
+	}
+	return strings.Join(sentences, ". ")
 }
 
 // joinEnvironments joins one phrase for each environment, and counts those that a long list omits.

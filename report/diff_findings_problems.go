@@ -248,7 +248,8 @@ func (v *diffView) messageProblems(first result.DiffReason) (list []*changeFindi
 			messages = append(messages, message{g, v.gapStep(r, g)})
 		}
 	}
-	for _, alike := range groupBy(messages, func(m message) string { return fmt.Sprint(m.gap.Side, effect.MessageOf(m.gap).Problem, m.step) }) {
+	sameText := func(m message) string { return fmt.Sprint(m.gap.Side, effect.MessageOf(m.gap).Problem, m.step) }
+	for _, alike := range groupBy(messages, sameText) {
 		g := alike[0].gap
 		f := &changeFinding{label: textui.Incomplete, text: problemText(g), decides: first.Decides, next: alike[0].step}
 		if !first.Decides || v.Result == result.GatePassed {
@@ -262,7 +263,8 @@ func (v *diffView) messageProblems(first result.DiffReason) (list []*changeFindi
 	}
 	calls := v.worstFirst(hasFate(result.CallFails))
 	if len(list) > 0 && len(calls) > 0 && !hasProvenFailure(v.Unaccepted()) { // the effect of unread input
-		list[0].text = v.requestsTo(hasFate(result.CallFails)) + " might fail. " + upperFirst(problemSubject(messages[0].gap)+problemText(messages[0].gap))
+		problem := problemSubject(messages[0].gap) + problemText(messages[0].gap)
+		list[0].text = v.requestsTo(hasFate(result.CallFails)) + " might fail. " + upperFirst(problem)
 		list[0].view = v.only(calls)
 		list[0].hasExamples = true
 	}

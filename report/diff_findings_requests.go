@@ -216,7 +216,8 @@ func (v *diffView) failingStatements() (s statements) {
 
 // unreachableStatements is like unreachable, but adds the clients and the result.
 func (v *diffView) unreachableStatements() (s statements) {
-	for _, calls := range groupBy(v.worstFirst(isUnreachable), func(c *result.CallChange) result.DeclarationKind { return c.Declaration.Kind }) {
+	sameKind := func(c *result.CallChange) result.DeclarationKind { return c.Declaration.Kind }
+	for _, calls := range groupBy(v.worstFirst(isUnreachable), sameKind) {
 		text := v.only(calls).unreachable()[0]
 		if calls[0].Declaration.Kind == result.NewDependency {
 			if len(calls) == 1 {

@@ -160,8 +160,8 @@ func (v *diffView) filtersText(r proxyRow) string {
 	}
 	var texts []string
 	for c := range r.changes {
-		for _, f := range c.Content {
-			texts = append(texts, filterChangeText(f))
+		if c.Type != "eds" { // endpoints have no filters
+			texts = append(texts, mapped(c.Content, filterChangeText)...)
 		}
 	}
 	if len(texts) == 0 {

@@ -72,11 +72,10 @@ test("a failed budget draws the limit, and marks the workloads above it", async 
 });
 
 test("a finding for two environments keeps the figures of each, and the budget that only one exceeds", async (t) => {
-  const settings = "environments: {prod: prod, staging: staging}\ninject: all\nfail-on: [lost, size>40kB]\n";
-  const root = repository("shared", { ".mesh-audit.yaml": settings, "prod/mesh.json": mesh, "staging/mesh.json": mesh });
-  const withoutCart = application("shop", "web") + application("data", "db");
-  save("shared/prod/mesh.json", withoutCart);
-  save("shared/staging/mesh.json", withoutCart + entries(40));
+  const settings = "environments: {prod: base, staging: {filename: [base, staging]}}\ninject: all\nfail-on: [lost, size>40kB]\n";
+  const root = repository("shared", { ".mesh-audit.yaml": settings, "base/mesh.json": mesh, "staging/hosts.json": entries(1) });
+  save("shared/base/mesh.json", application("shop", "web") + application("data", "db"));
+  save("shared/staging/hosts.json", entries(40));
   const header = await (await open(t, report("html", ["diff", "--base", "HEAD"], root))).locator("header").innerText();
   assert.match(header, /^(prod, staging|staging, prod): BREAKING: requests to cart\.shop/m);
   assert.match(header, /^staging: FAILED: .*size>40kB/m);
