@@ -63,7 +63,14 @@ func TestClientThatOptsOut(t *testing.T) {
 		return dependencyCase{shared, client.String(), workloadWith(client, envOf("API_URL=http://api.shop")), status}
 	}
 	byLabel, byAnnotation := meshtest.Workload{Labels: meshtest.NoSidecar}, meshtest.Workload{Annotations: meshtest.NoSidecar}
+	ambient := meshtest.Namespace("shop", "istio.io/dataplane-mode: ambient") + server("STRICT")
+	inUnknownNamespace := func(labels string, status int) dependencyCase {
+		client := meshtest.Workload{Name: "jobs/report", Labels: labels}
+		return dependencyCase{ambient, client.String(), workloadWith(client, envOf("API_URL=http://api.shop")), status}
+	}
 	checkDependencies(t, map[string]dependencyCase{
+		"might be ambient":         inUnknownNamespace(meshtest.NoSidecar, passes),
+		"refuses both":             inUnknownNamespace(meshtest.NoSidecar+", istio.io/dataplane-mode: none", breaks),
 		"label":                    change(server("STRICT"), byLabel, breaks),
 		"annotation":               change(server("STRICT"), byAnnotation, breaks),
 		"permissive server":        change(server("PERMISSIVE"), byAnnotation, passes),
@@ -139,6 +146,12 @@ func TestURLWithoutAPort(t *testing.T) {
 		"registered":         change(entryFor("db.example.net", "5432"), passes, database),
 		"another port":       change(entryFor("db.example.net", "6432"), breaks, database),
 		"port in a variable": change(entryFor("db.example.net", "6432"), passes, database, "DB_PORT=6432"),
+		"port in the query":  change(entryFor("db.example.net", "6432"), passes, database+"&port=6432"),
+		"port in a property": change(entryFor("db.example.net", "1533"), passes, "DB_URL=jdbc:sqlserver://db.example.net;portNumber=1533"),
+		"Sentinel":           change(entryFor("db.example.net", "26379"), passes, "DB_URL=redis+sentinel://db.example.net/main"),
+		"a driver":           change("", breaks, "DB_URL=postgresql+asyncpg://db.example.net/pay"),
+		"mail submission":    change(entryFor("mail.example.net", "587"), passes, "MAIL_URL=smtp://mail.example.net"),
+		"no mail port":       change(entryFor("mail.example.net", "443"), breaks, "MAIL_URL=smtp://mail.example.net"),
 		"DNS seed list":      change(entryFor("shard-0.example.net", "27017"), passes, "DB_URL=mongodb+srv://db.example.net/pay"),
 	})
 }
@@ -165,6 +178,11 @@ func TestChangedLinkIsNoDependency(t *testing.T) {
 	checkDependencies(t, map[string]dependencyCase{
 		"CDN": change("CDN_URL", passes), "support": change("SUPPORT_URL", passes),
 		"API": change("BUCKET_URL", breaks), "issuer": change("OIDC_ISSUER", breaks),
+		"a Service with a link's name": {
+			closedShop + appWithService("shop/support") + appWithService("shop/tickets") +
+				allowOnly("shop/tickets", "cluster.local/ns/shop/sa/agent"),
+			appWithEnv("shop/web", "SUPPORT_URL=http://support.shop"), appWithEnv("shop/web", "SUPPORT_URL=http://tickets.shop"), breaks,
+		},
 	})
 }
 

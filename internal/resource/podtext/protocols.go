@@ -2,6 +2,7 @@ package podtext
 
 import (
 	"cmp"
+	"regexp"
 	"strings"
 )
 
@@ -23,22 +24,16 @@ var opaquePorts = map[string]int{
 	"kafka": 9092, "plaintext": 9092, "sasl_plaintext": 9092, "sasl_ssl": 0, "zookeeper": 2181, "zk": 2181,
 	"redis": 6379, "rediss": 6379, "valkey": 6379, "sentinel": 26379, "memcache": 11211, "memcached": 11211,
 	"postgres": 5432, "postgresql": 5432, "mysql": 3306, "mysql2": 3306, "mariadb": 3306, "sqlserver": 1433, "mssql": 1433, "oracle": 1521,
-	"mongodb": 27017, seedListScheme: 27017, "cassandra": 9042, "bolt": 7687, "neo4j": 7687, "thrift": 0, "dubbo": 20880,
+	"mongodb": 27017, "cassandra": 9042, "bolt": 7687, "neo4j": 7687, "thrift": 0, "dubbo": 20880,
 	"ldap": 389, "ldaps": 636, "smtp": 25, "smtps": 465, "imap": 143, "imaps": 993, "ftp": 21, "sftp": 22, "ssh": 22,
 	"tcp": 0, "tls": 0, "ssl": 0, "grpcs": 0,
 }
-
-// seedListScheme names a DNS record that lists the servers, so the client does not connect to the URL's host.
-const seedListScheme = "mongodb+srv"
 
 // dockerPort serves HTTP, although DOCKER_HOST names it with tcp://.
 const dockerPort = 2375
 
 // knownScheme returns the value for Address.URLScheme. Any other word before "://" could be part of a credential.
 func knownScheme(scheme string) string {
-	if scheme == seedListScheme {
-		return seedListScheme
-	}
 	scheme, driver, _ := strings.Cut(scheme, "+") // as in postgresql+asyncpg
 	_, isOpaque := opaquePorts[scheme]
 	if scheme == "ws" || isOpaque && schemes[driver] != "http" {
@@ -48,11 +43,27 @@ func knownScheme(scheme string) string {
 }
 
 // DefaultPort returns the port that a URL implies for a scheme other than plaintext HTTP, or 0.
-func (a Address) DefaultPort() int {
-	if a.URLScheme == seedListScheme {
-		return 0
+func (a Address) DefaultPort() int { return opaquePorts[a.URLScheme] }
+
+// PossiblePorts returns the ports that the client of an address might use, starting with the most likely. 0 stands for any.
+func (a Address) PossiblePorts() []int {
+	if a.Port == 0 && a.URLScheme == "smtp" {
+		return mailPorts
 	}
-	return opaquePorts[a.URLScheme]
+	return []int{cmp.Or(a.Port, a.DefaultPort())}
+}
+
+// mailPorts are the defaults of different libraries for smtp:// (RFC 5321, RFC 6409 and RFC 8314).
+var mailPorts = []int{25, 587, 465}
+
+// selectsPort matches the variants of a scheme, and the parameters of a URL, that can replace the scheme's default port.
+var selectsPort = regexp.MustCompile(`\+(ssl|tls|sentinel|srv)://|[?&;](port|portnumber|instancename)=`)
+
+// restOfLine returns a word of a text, and what follows it on its line.
+func restOfLine(text, word string) string {
+	_, after, _ := strings.Cut(text, word)
+	rest, _, _ := strings.Cut(after, "\n")
+	return word + rest
 }
 
 // ProtocolOn returns the protocol that the client of an address uses on one port of its host.
