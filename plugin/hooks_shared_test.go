@@ -32,6 +32,11 @@ func TestEarlyJobOfANewRelease(t *testing.T) {
 	prepared := base.with(repository{"entry.yaml": entry})
 	expectPullRequest(t, "entry exists", passes, prepared, added(prepared, job))
 
+	unlisted := added(base, job+entry).with(repository{settingsFile: "environments: {prod: {filename: [mesh.yaml]}}"})
+	listed := unlisted.edited(t, settingsFile, "]}}", "], releases: [{name: pay, namespace: shop, chart: ./chart}]}}")
+	expectPullRequest(t, "only the settings gain it", passes, unlisted, listed)
+	expectPullRequest(t, "new in the settings", breaks, base.with(repository{settingsFile: unlisted[settingsFile]}), listed)
+
 	moved := repository{}
 	for name, text := range added(base, job+entry) {
 		moved[strings.Replace(name, "chart/", "pay/", 1)] = text

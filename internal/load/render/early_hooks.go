@@ -41,7 +41,7 @@ func (s *step) earlyJobs() (jobs []EarlyJob) {
 			jobs = append(jobs, EarlyJob{Pattern: jobPattern(&doc), IsFirst: isFirst, IsNewRelease: !s.hadOutput()})
 		}
 	}
-	if len(jobs) == 0 {
+	if len(jobs) == 0 || s.isOnlyAdopted() {
 		return nil
 	}
 	before := map[source.ID]source.Document{}
@@ -65,6 +65,25 @@ func (s *step) earlyJobs() (jobs []EarlyJob) {
 		return nil
 	}
 	return jobs
+}
+
+// isOnlyAdopted reports a release that the change adds to the input without editing its files. It is probably installed already.
+func (s *step) isOnlyAdopted() bool {
+	isListed := s.controller.Kind == "" && (s.entry.kind == releaseEntry || s.entry.kind == chartEntry)
+	if !isListed || s.hadOutput() {
+		return false
+	}
+	changed, isKnown := s.out.Summary.gitChanges()
+	return isKnown && !slices.ContainsFunc(changed, func(name string) bool { return s.reads(s.open(name)) })
+}
+
+// reads reports whether a file is among the step's values files, or is a part of its chart.
+func (s *step) reads(file source.Path) bool {
+	return slices.ContainsFunc(s.used, func(key string) bool {
+		used := file.At(key)
+		isInChart := used.Base() == "Chart.yaml" && used.Dir().Contains(file) && loadedFromChart.MatchString(file.From(used.Dir()))
+		return key == file.Key() || isInChart
+	})
 }
 
 // hasSameContent ignores the metadata, in which a chart's version changes with every release.
