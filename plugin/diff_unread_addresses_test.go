@@ -91,6 +91,21 @@ func TestAddressInACopiedRelease(t *testing.T) {
 	}
 }
 
+func TestAddressInTheValuesOfAnUnrenderedRelease(t *testing.T) {
+	with := func(url string) repository {
+		return repository{
+			settingsFile: "environments: {prod: .}", "shop.yaml": meshtest.Namespaces("shop") + appWithService("shop/pay"),
+			"wiki.yaml": remoteRelease("shop/wiki", "{env: {PAY_URL: '"+url+"'}}"),
+		}
+	}
+	base, wrong := with("http://pay"), with("http://pay:8080")
+	expectPullRequest(t, "wrong port", noVerdict, base, wrong)
+	expectPullRequest(t, "repair", passes, wrong, base)
+	expectPullRequest(t, "wrong before", passes, wrong, with("http://pay.shop:8080"))
+	expectPullRequest(t, "right port", passes, base, with("http://pay.shop.svc.cluster.local:80"))
+	expectPullRequest(t, "the chart's own Service", passes, base, with("http://wiki-pay:8080"))
+}
+
 // withOverlays returns the files of an application for the environments prod and staging.
 func withOverlays(name, manifests string) repository {
 	dir := "apps/" + name
@@ -118,6 +133,12 @@ func TestNewApplicationAfterInit(t *testing.T) {
 	expectPullRequest(t, "outside the environments", noVerdict, one, outside)
 	expectPullRequest(t, "another Service", passes, one, one.with(mailer("CART_URL=http://cart.store")))
 	expectPullRequest(t, "no address", passes, one, one.with(mailer("LOG_LEVEL=info")))
+	unplaced := func(manifests string) string {
+		return strings.ReplaceAll(manifests, "namespace: shop", "namespace: ''")
+	}
+	wiki := one.with(repository{"tools/wiki/app.yaml": unplaced(appWithEnv("shop/wiki", "CART_URL=http://cart"))})
+	expectPullRequest(t, "no namespace", noVerdict, one, wiki)
+	expectPullRequest(t, "its own Service", passes, one, wiki.with(repository{"tools/wiki/cart.yaml": unplaced(appWithService("shop/cart"))}))
 	const file = "apps/mailer/base/app.yaml"
 	expectPullRequest(t, "new image", passes, outside, outside.edited(t, file, "image: app", "image: 'app:2'"))
 	expectPullRequest(t, "moved file", passes, outside, outside.with(repository{file: "", "apps/mailer/base/all.yaml": outside[file]}))
@@ -203,7 +224,10 @@ func TestCredentialsOfAnUnrenderedRelease(t *testing.T) {
 	_, stdout, stderr := run(t, "diff", "--base", "HEAD^", "-f", ".", "-R", "--allow-network=false", "--all", "--report-dir", out)
 	run(t, "snapshot", "-f", ".", "-R", "--allow-network=false", "-o", filepath.Join(out, "mesh.snap"))
 	all := stdout + stderr + strings.Join(writtenTexts(t, out), "")
-	if !strings.Contains(all, "charts.example/REDACTED") || !strings.Contains(all, "@wiki.example.com") {
+	if strings.Contains(all, "helm pull") {
+		t.Error("the output advises a command with a masked URL")
+	}
+	if !strings.Contains(all, "files.example/REDACTED") || !strings.Contains(all, "@wiki.example.com") {
 		t.Fatalf("the output lacks the masked values:\n%s%s", stdout, stderr)
 	}
 	for _, secret := range []string{token, password} {

@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/resource/podtext"
+	"github.com/mesh-audit/mesh-audit/internal/resource/release"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
@@ -23,6 +24,13 @@ type address struct {
 }
 
 func (a address) digest() string { return source.Digest(a) }
+
+// service returns the name and namespace of the Service that the address can mean for a client in a namespace.
+func (a address) service(namespace string) (_ source.ID, isLocal bool) {
+	short, _, _ := strings.Cut(a.Host+".", ".svc.")
+	labels := strings.Split(strings.TrimSuffix(short, "."), ".")
+	return source.ID{Name: labels[0], Namespace: append(labels, namespace)[1]}, len(labels) <= 2
+}
 
 // notSettings matches the keys whose values resemble addresses, but never reach an application.
 var notSettings = regexp.MustCompile(`(?i)^metadata$|(annotations|labels|images?|repository|registry)$`)
@@ -107,6 +115,25 @@ func addressParts(part Unanalyzed, addresses []address) (parts []Unanalyzed) {
 	return parts
 }
 
+// WrongPorts returns a part for each address in the values of some unrendered releases that names a Service, but none of its ports.
+// Such an address fails for any client, so it needs no chart to be suspect.
+func WrongPorts(releases []release.Release, lacksPort func(service source.ID, port int) bool) (parts []Unanalyzed) {
+	for _, r := range releases {
+		for _, a := range addressesIn("", r.Values) {
+			id, isLocal := a.service(r.Namespace)
+			if !isLocal || a.Port == 0 || !lacksPort(id, a.Port) {
+				continue
+			}
+			parts = append(parts, Unanalyzed{
+				Object: r.Object, Release: r.Namespace + "/" + r.Name, Digest: source.Digest(id, a.Port), OnlyNew: true,
+				Reason: effect.Problem("the values of release %s have a new address with port %d, which Service %s/%s lacks.",
+					r.Name, a.Port, id.Namespace, id.Name).Next("Correct the address. If no pod uses it, supply the chart or accept the change."),
+			})
+		}
+	}
+	return parts
+}
+
 // addressDocuments returns a document for each address in a file's workloads and ConfigMaps that might name a Service.
 // Its ID has the name of that Service, and the namespace if the file shows it.
 func addressDocuments(file source.Path) (docs []document) {
@@ -119,13 +146,9 @@ func addressDocuments(file source.Path) (docs []document) {
 			continue
 		}
 		for _, a := range addressesOf(&doc) {
-			short, _, _ := strings.Cut(a.Host+".", ".svc.")
-			labels := strings.Split(strings.TrimSuffix(short, "."), ".")
-			if len(labels) > 2 {
-				continue
+			if id, isLocal := a.service(doc.Namespace); isLocal {
+				docs = append(docs, document{id: id, role: dependency, digest: source.Digest(doc.Kind, doc.Name, a)})
 			}
-			id := source.ID{Name: labels[0], Namespace: append(labels, doc.Namespace)[1]}
-			docs = append(docs, document{id: id, role: dependency, digest: source.Digest(doc.Kind, doc.Name, a)})
 		}
 	}
 	return inFile(file, docs)

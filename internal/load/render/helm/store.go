@@ -19,6 +19,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/lib/userfile"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/download"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/resource/credential"
 )
 
 // Reference names a chart in a chart repository.
@@ -237,6 +238,9 @@ func (s *Store) Unavailable(ref Reference) string {
 	}
 	if s.Failure(ref) != nil {
 		return text + "Its download failed."
+	}
+	if location := "://" + address.Host + address.Path; credential.MaskURLs(location) != location { // a masked command would not run
+		return text + "Use --allow-network, or put the chart's .tgz archive in a directory and specify --chart-dir."
 	}
 	args := []string{"pull", ref.Name, "--repo", address.String()}
 	if address.Scheme == "oci" {
