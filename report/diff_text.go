@@ -28,13 +28,15 @@ func (t *findingsText) print() {
 		t.Text(t.omittedProblemsText(omitted))
 	}
 	t.printOutcomes()
-	if len(problems) == 0 {
+	hasOnlyRoutineNotes := len(t.notes) == 0 || t.notes[0].kind > lintNote
+	leadsWithProxies := len(problems) > 0 || hasOnlyRoutineNotes && t.views[0].differenceIsVerdict() && len(t.resized()) > 0
+	if !leadsWithProxies {
 		t.printNotes()
 	}
 	t.proxies()
 	t.repairs()
 	t.examples(problems)
-	if len(problems) > 0 && len(t.notes) > 0 {
+	if leadsWithProxies && len(t.notes) > 0 {
 		t.Blank()
 		t.printNotes()
 	}
