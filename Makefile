@@ -99,9 +99,9 @@ lint-modules: ## Lint new code in the conformance and e2e modules
 	  (cd $$module && $$linter run --enable $(STRICT) --new-from-rev $(RELEASE)) || exit 1; done
 
 # The latest release, for bench-release and the stored files in testdata/compat.
-API_RELEASE := 6de981a5
+API_RELEASE := fc245e4e
 # The commit whose audit/result is the baseline. apidiff would follow the aliases of the other packages, and freeze internal types.
-RESULT_API  := 6de981a5
+RESULT_API  := fc245e4e
 
 bin/api/%.export:
 	mkdir -p bin/api && apidiff=$$($(TOOL) -n apidiff) && source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && \
