@@ -5,8 +5,10 @@ import (
 	"context"
 	"slices"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/install"
+	"github.com/mesh-audit/mesh-audit/internal/load/migrate"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
@@ -33,6 +35,7 @@ func (c *comparison) keepStoredDefault(sides ...*reading) {
 		switch {
 		case r.report != nil:
 			ofReports = append(ofReports, install.EarlierDefaultOfReport(r.report))
+			c.keepPatchOf(r.report)
 		case r.isSnapshotFile():
 			ofSnapshots = append(ofSnapshots, install.EarlierDefault(r.files.Saved.Snapshot))
 		}
@@ -43,10 +46,20 @@ func (c *comparison) keepStoredDefault(sides ...*reading) {
 	}
 	version := cmp.Or(versions...)
 	if slices.Contains(versions, "") {
-		version = ""
+		version = snapshot.DefaultVersion
 	}
 	c.forBase.DefaultVersion = version
 	c.forHead.DefaultVersion = version
+}
+
+// keepPatchOf makes a minor version that is specified for both sides mean the patch release that it meant in a saved report.
+func (c *comparison) keepPatchOf(report *result.Audit) {
+	earlier := migrate.EarlierPatch(c.forHead.IstioVersion)
+	isForBoth := earlier != "" && c.forBase.IstioVersion == c.forHead.IstioVersion
+	if isForBoth && slices.ContainsFunc(report.Mesh.ControlPlanes, func(p result.ControlPlane) bool { return p.Version == earlier }) {
+		c.forBase.IstioVersion = earlier
+		c.forHead.IstioVersion = earlier
+	}
 }
 
 // resolveBaseLikeHead reads the manifests of the base again if the head is a stored file with outdated versions.

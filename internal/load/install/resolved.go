@@ -101,7 +101,7 @@ func UpdatePatches(s *snapshot.Snapshot) {
 var earlierDefaults = []string{"1.32.0"}
 
 // EarlierDefault returns the outdated default version that a snapshot file was saved with, or "".
-// The images of its synthesized proxies show that version.
+// The images of its synthesized proxies show that version, or else the format of the file.
 func EarlierDefault(s *snapshot.Snapshot) string {
 	for i := range s.Pods {
 		pod := &s.Pods[i]
@@ -109,7 +109,7 @@ func EarlierDefault(s *snapshot.Snapshot) string {
 			return imageref.Tag(pod.Proxy.Image)
 		}
 	}
-	return ""
+	return s.Overrides.DefaultVersion
 }
 
 // EarlierDefaultOfReport is EarlierDefault for a saved report.
