@@ -143,7 +143,7 @@ func newRoot(streams genericiooptions.IOStreams, subcommands []subcommand) (*cob
 	}
 	root.SetHelpCommandGroupID("plugin")
 	root.SetHelpFunc(g.help)
-	root.SetVersionTemplate("mesh-audit {{.Version}}\n" + knownReleases() + "\n")
+	root.SetVersionTemplate("mesh-audit {{.Version}}\n")
 	root.Flags().Bool("version", false, "Print the version")
 	for _, cmd := range root.Commands() {
 		g.followKubectl(cmd)
