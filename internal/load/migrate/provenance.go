@@ -45,8 +45,11 @@ func ownerOf(s *snapshot.Snapshot, m *snapshot.Meta) result.Ref {
 	return result.Ref{}
 }
 
-// Report derives the manifests of synthesized objects for a saved report of an earlier release.
+// Report updates the objects in a saved report of an earlier release, and derives the manifests of those that are synthesized.
 func Report(a *result.Audit) {
+	for i := range a.Objects {
+		dropRetiredSessionFields(&a.Objects[i])
+	}
 	if a.ObjectsFormat >= provenanceFormat {
 		return
 	}
