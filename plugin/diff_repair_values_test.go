@@ -63,14 +63,17 @@ func oneEnvironment(fields string) string {
 	return "fail-on: [lost, unreachable]\ndefault-environment: prod\nenvironments: {prod: {" + fields + "}}\n"
 }
 
-// sharedChart has three releases in namespace shop. web calls pay.
-func sharedChart() repository {
-	releases := ""
+func sharedReleases() (releases string) {
 	for _, name := range []string{"web", "cart", "pay"} {
 		releases += "{name: " + name + ", namespace: shop, chart: ./chart, values: [" + name + ".yaml]}, "
 	}
+	return releases
+}
+
+// sharedChart has three releases in namespace shop. web calls pay.
+func sharedChart() repository {
 	return repository{
-		".mesh-audit.yaml":              oneEnvironment("filename: [mesh], releases: [" + releases + "]"),
+		".mesh-audit.yaml":              oneEnvironment("filename: [mesh], releases: [" + sharedReleases() + "]"),
 		"mesh/mesh.yaml":                meshtest.Namespaces("shop") + meshtest.MeshConfig("outboundTrafficPolicy: {mode: REGISTRY_ONLY}"),
 		"chart/Chart.yaml":              "apiVersion: v2\nname: app\nversion: 1.0.0\n",
 		"chart/values.yaml":             "tolerations: []\ncallers: []\negress: []\n",
@@ -126,6 +129,11 @@ func TestPatchEditsValues(t *testing.T) {
 		"spec:\n  workloadSelector: {labels: {app: {{ .Release.Name }}}}\n  egress:\n  - hosts:\n    - istio-system/*\n" +
 		"    {{- range .Values.uses }}\n    - ./{{ . }}.shop.svc.cluster.local\n    {{- end }}\n" +
 		"    {{- range .Values.egress }}\n    - ./{{ . }}\n    {{- end }}\n"
+	twoServers := "{{- range $app, $values := .Values.apps }}\n---\n" + strings.NewReplacer(
+		"{{ .Release.Name }}", "{{ $app }}", ".Values.", "$values.").Replace(listedPolicy(".Values.callers", ruleForName)) + "{{- end }}\n"
+	fromConfigMap := fluxReleases("url: none\n  valuesFrom: [{kind: ConfigMap, name: pay}]", "")
+	fromConfigMap["base/servers.yaml"] += "---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: pay, namespace: shop}\n" +
+		"data: {values.yaml: 'callers: [web]'}\n"
 	for name, c := range map[string]struct {
 		files repository
 		url   string
@@ -182,8 +190,27 @@ func TestPatchEditsValues(t *testing.T) {
 			},
 			added: []string{"pay-prod.yaml", "- cart"},
 		},
-		"Flux":         {files: fluxReleases("callers:\n    - web", ""), added: []string{"base/servers.yaml", "    - cart"}},
-		"Flux overlay": {files: fluxReleases("callers: [old]", "callers:\n    - web"), added: []string{"prod/pay.yaml", "    - cart"}},
+		"the shortest form": {
+			files: repository{
+				policy:     listedPolicy(".Values.callers", strings.Replace(ruleForFields, ".namespace", `.namespace | default "shop"`, 1)),
+				"pay.yaml": "callers:\n- {name: gateway, namespace: edge}\n- {name: web}\n",
+			},
+			added: []string{"pay.yaml", "- {name: cart}"},
+		},
+		"two servers in one release": {
+			files: repository{policy: twoServers, "pay.yaml": "apps:\n  books:\n    callers: [job]\n  pay:\n    callers: [web]\n"},
+			added: []string{"pay.yaml", "    callers: [web, cart]"},
+		},
+		"helmfile": {
+			files: repository{
+				".mesh-audit.yaml": oneEnvironment("filename: [mesh, helmfile.yaml]"),
+				"helmfile.yaml":    "releases: [" + sharedReleases() + "]\n",
+			},
+			added: []string{"pay.yaml", "- cart"},
+		},
+		"Flux with a ConfigMap": {files: fromConfigMap, advice: `callers comes from a ConfigMap`},
+		"Flux":                  {files: fluxReleases("callers:\n    - web", ""), added: []string{"base/servers.yaml", "    - cart"}},
+		"Flux overlay":          {files: fluxReleases("callers: [old]", "callers:\n    - web"), added: []string{"prod/pay.yaml", "    - cart"}},
 		"Flux with rules": {
 			files: passesRules.withAll(fluxReleases(passedRules, "")),
 			added: []string{
@@ -203,6 +230,15 @@ func TestPatchEditsValues(t *testing.T) {
 		},
 		"two lists": {
 			files: repository{
+				policy: listedPolicy("concat .Values.callers .Values.more", ruleForName), "chart/values.yaml": "callers: []\nmore: []\n",
+			},
+			advice: `probably through callers in pay.yaml.* callers in pay.yaml or into more`,
+		},
+		"two lists of the only release": {
+			files: repository{
+				".mesh-audit.yaml": oneEnvironment("filename: [mesh], releases: [{name: pay, namespace: shop, chart: ./chart, values: [pay.yaml]}, " +
+					"{name: cart, namespace: shop, chart: ./client, values: [cart.yaml]}]"),
+				"client/Chart.yaml": sharedChart()["chart/Chart.yaml"], "client/templates/workload.yaml": listedWorkload,
 				policy: listedPolicy("concat .Values.callers .Values.more", ruleForName), "chart/values.yaml": "callers: []\nmore: []\n",
 			},
 			advice: `callers in pay.yaml or into more`,
@@ -270,17 +306,40 @@ func (r repository) withAll(files repository) repository {
 	return out
 }
 
-// Every release renders every template, even a release that no file declares.
-func TestPatchWritesNoTemplate(t *testing.T) {
-	before := sharedChart().with(repository{
-		".mesh-audit.yaml":            oneEnvironment("filename: [mesh], releases: [{name: pay, namespace: shop, chart: ./chart}]"),
-		"chart/templates/policy.yaml": listedPolicy(`list "web"`, ruleForName),
-		"chart/values.yaml":           "url: none\n",
-	})
-	commitAll(t, before, before.with(repository{"chart/templates/client.yaml": workerCalling("http://pay")}))
-	status, report, _ := run(t, "diff", "--base", "HEAD^")
-	if status != 1 {
-		t.Errorf("exit status %d, want 1", status)
+// Every release reads a chart's templates and defaults, even a release that no file declares.
+func TestPatchBindsNoChartToANamespace(t *testing.T) {
+	const policy, settings = "chart/templates/policy.yaml", ".mesh-audit.yaml"
+	release := func(fields string) string {
+		return oneEnvironment("filename: [mesh], releases: [{name: pay, namespace: shop, chart: ./chart" + fields + "}]")
 	}
-	expectText(t, report, `chart/templates/policy.yaml`, `!\+\+\+`)
+	literal := func(namespace string) repository {
+		rules := "rules: [{from: [{source: {principals: [cluster.local/ns/" + namespace + "/sa/web]}}]}]"
+		return repository{policy: "apiVersion: security.istio.io/v1\nkind: AuthorizationPolicy\nmetadata: {name: pay}\n" +
+			"spec: {selector: {matchLabels: {app: pay}}, " + rules + "}\n"}
+	}
+	inDefaults := repository{
+		policy: listedPolicy(".Values.callers", ruleForFields), "chart/values.yaml": "url: none\ncallers: [{namespace: edge, name: web}]\n",
+	}
+	for name, c := range map[string]struct {
+		files  repository
+		edited string
+	}{
+		"template":                       {repository{policy: listedPolicy(`list "web"`, ruleForName)}, "mesh/"},
+		"manifest without it":            {literal("edge"), "mesh/"},
+		"manifest with it":               {literal("shop"), policy},
+		"defaults of the only release":   {inDefaults, "chart/values.yaml"},
+		"defaults below a release's own": {inDefaults.with(repository{settings: release(", values: [cart.yaml]")}), "cart.yaml"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			before := sharedChart().with(repository{settings: release(""), "chart/values.yaml": "url: none\n"}).with(c.files)
+			commitAll(t, before, before.with(repository{"chart/templates/client.yaml": workerCalling("http://pay")}))
+			status, report, _ := run(t, "diff", "--base", "HEAD^")
+			if status != 1 || strings.Count(report, "+++ b/") != 1 || !strings.Contains(report, "+++ b/"+c.edited) {
+				t.Errorf("exit status %d, want 1 and a patch of only %s\n%s", status, c.edited, report)
+			}
+			if c.files[policy] == inDefaults[policy] {
+				expectText(t, strings.Join(strings.Fields(report), " "), `adds \{name: worker, namespace: shop\} to callers in `+c.edited)
+			}
+		})
+	}
 }

@@ -10,7 +10,6 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
-	"github.com/mesh-audit/mesh-audit/internal/load/render"
 )
 
 func (pl *placer) placeEdit(c *Change, o *object) (*placement, *Refusal) {
@@ -52,7 +51,7 @@ func (pl *placer) addManifestEdit(p *placement) *Refusal {
 	at, found := f.find(o)
 	switch rendered := o.value(); {
 	case refusal != nil && refusal.SharedWith != "":
-	case !found, p.isRepair && (f.isTemplate() || o.deployer.root.layout == render.Chart && !pl.isBoundToNamespace(o)):
+	case !found, p.isRepair && f.isTemplate():
 		return p.refuseEdit(f.name+" is a template, which --update does not edit.", f.name+" or "+pl.valuesOf(o.deployer))
 	case refusal != nil:
 	case !p.Delete && isOverridden(f.at(at).fields, rendered, p.edited(rendered)):

@@ -38,6 +38,9 @@ func (pl *placer) placeEdits(t *task, o *object) {
 	if p, refusal := pl.placeEdit(t.Change, o); refusal == nil {
 		t.methods = append(t.methods, p.methods...)
 	}
+	for _, e := range t.edits {
+		t.methods = slices.DeleteFunc(t.methods, func(m method) bool { return pl.bindsChart(o.deployer, m.file, e.Object.Namespace, e.YAML) })
+	}
 }
 
 // editableInputs returns the YAML files of a deployer: its manifests, patches and values.
@@ -70,22 +73,26 @@ func (pl *placer) servesOtherReleases(d *deployer) bool {
 	return d.root.layout == render.Chart && slices.ContainsFunc(pl.sharers(d, slashpath.Join(d.root.dir, "Chart.yaml")), isInEnvironment)
 }
 
-// isBoundToNamespace reports a resource of a chart that can have only one release, because its policies spell out its namespace.
-// No other chart takes a literal resource. Every release would render it, even one that no file declares.
-func (pl *placer) isBoundToNamespace(o *object) bool {
-	d := o.deployer
-	if d.root.layout != render.Chart || len(pl.sharers(d, slashpath.Join(d.root.dir, "Chart.yaml"))) > 0 {
+// bindsChart reports whether adding a text to a file of a chart would be the first to spell out a release's namespace there.
+// Every release reads that file, even one that nothing declares. The defaults are exempt if the chart seems to have no such release.
+func (pl *placer) bindsChart(d *deployer, f *file, namespace, added string) bool {
+	word := regexp.MustCompile(`(?:^|[^\w-])` + regexp.QuoteMeta(namespace) + `(?:[^\w-]|$)`)
+	if d.root.layout != render.Chart || !word.MatchString(added) || word.Match(f.raw) {
 		return false
 	}
-	isUnread := func(at source.Path) bool { return !d.reads[pl.realPath(at.Key())] }
-	name := regexp.QuoteMeta(o.document.Namespace)
-	literal := regexp.MustCompile(`/ns/` + name + `/|kubernetes\.io/metadata\.name"?: *["']?` + name + `(?:[^\w-]|$)`)
-	hasLiteral := func(other *object) bool { return isManifest(other.path) && literal.Match(pl.fileAt(other.path).raw) }
-	return !slices.ContainsFunc(d.Root.Dir.Join("values[-_.]*.y*ml").Glob(), isUnread) && slices.ContainsFunc(pl.objectsOf(d), hasLiteral)
+	chart := slashpath.Join(d.root.dir, "Chart.yaml")
+	if f.path != slashpath.Join(d.root.dir, "values.yaml") {
+		return slices.Contains(inputsFor(f.path), chart)
+	}
+	hasValues := slices.ContainsFunc(d.Installations, func(in render.Installation) bool { return len(in.ValuesFiles) > 0 })
+	hasVariants := hasValues || len(d.Root.Dir.Join("values[-_.]*.y*ml").Glob()) > 0
+	isCompared := func(other *deployer) bool { return len(other.Installations) > 0 && !other.isAssumed() }
+	return hasVariants && !slices.ContainsFunc(pl.sharers(d, chart), isCompared)
 }
 
 // ownersOf returns the workload that a new resource configures, and then a similar resource in its namespace.
 // There is no second place if a chart makes that kind for many applications, because its values are then the only right one.
+// No chart takes a new resource, so that of a chart's only release can also go beside its Namespace.
 func (pl *placer) ownersOf(t *task, neighbors, all []*object) []*object {
 	name := t.edits[0].Beside
 	hasKind := func(o *object) bool { return o.id.Kind == t.Object.Kind }
@@ -102,6 +109,10 @@ func (pl *placer) ownersOf(t *task, neighbors, all []*object) []*object {
 		return isIstioGroup(o.id.Group) && strings.Contains(t.edits[0].YAML, ".istio.io/v")
 	}
 	others := slices.Concat(filter(neighbors, hasKind), filter(neighbors, isAlike))
+	if owner != nil && owner.deployer.root.layout == render.Chart && !pl.servesOtherReleases(owner.deployer) {
+		namespace := t.edits[0].Object.Namespace
+		others = append(others, filter(all, func(o *object) bool { return o.id.Kind == "Namespace" && o.id.Name == namespace })...)
+	}
 	others = filter(others, func(o *object) bool { return !o.deployer.isChart() })
 	return filter([]*object{owner, cmp.Or(others...)}, func(o *object) bool { return o != nil })
 }
@@ -113,12 +124,15 @@ func (pl *placer) placeBeside(t *task, owner *object) {
 	applyEdits(t.edits, value)
 	d, own := owner.deployer, pl.fileAt(owner.path)
 	t.deployer, t.Object = d, idOf(value)
-	t.Object.Namespace = owner.document.Namespace
+	isNamespaced := owner.id.Kind != "Namespace"
+	if isNamespaced {
+		t.Object.Namespace = owner.document.Namespace
+	}
 	t.Manifest = yamledit.Format(value, string(own.raw))
 	delete(fieldsAt(value, "metadata"), "namespace")
 	withoutNamespace := yamledit.Format(value, string(own.raw))
 	written := pl.manifestOf(owner)
-	omitsNamespace := written != nil && written.id.Namespace == ""
+	omitsNamespace := isNamespaced && written != nil && written.id.Namespace == ""
 	add := func(text string, addMethods func()) {
 		known := len(t.methods)
 		addMethods()
@@ -134,9 +148,9 @@ func (pl *placer) placeBeside(t *task, owner *object) {
 		add(text, func() { pl.addFilesBeside(t, own) })
 	}
 	isInRoot := d.root.layout == render.Kustomization && slashpath.Dir(own.path) == d.root.dir && len(t.methods) > 0
-	if !isInRoot && d.root.layout == render.Kustomization || pl.isBoundToNamespace(owner) {
+	if !isInRoot && d.root.layout == render.Kustomization {
 		text := t.Manifest
-		if d.root.namespace != "" || d.isChart() || omitsNamespace && owner.document.Namespace == d.view.options.Namespace {
+		if d.root.namespace != "" || omitsNamespace && owner.document.Namespace == d.view.options.Namespace {
 			text = withoutNamespace
 		}
 		add(text, func() { _ = pl.addFiles(t.placement, &candidate{near: owner}, t.fileName()) }) // obstacleOf gives the reason

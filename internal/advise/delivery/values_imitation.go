@@ -25,6 +25,8 @@ func imitations(items []any, samples []repair.Subject, wanted repair.Subject) (e
 			entries, shortened = appendDistinct(entries, whole), appendDistinct(shortened, short)
 		}
 	}
+	// An entry that leaves the namespace to the chart suits every environment.
+	slices.SortStableFunc(entries, func(a, b any) int { return len(repair.Flow(a)) - len(repair.Flow(b)) })
 	return appendDistinct(entries, shortened...), len(entries) > 0
 }
 

@@ -3,6 +3,7 @@ package delivery
 import (
 	"maps"
 	"path"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -45,7 +46,8 @@ func (pl *placer) layersOf(r *helmRelease) (layers []layer) {
 		if isDefault {
 			read = slashpath.Join(path.Dir(name), "Chart.yaml")
 		}
-		isShared := slices.ContainsFunc(pl.sharers(d, read), func(other *deployer) bool { return other.view == d.view && !other.isPlain() })
+		isOtherRelease := func(other *deployer) bool { return other.view == d.view && len(other.Installations) > 0 }
+		isShared := slices.ContainsFunc(pl.sharers(d, read), isOtherRelease)
 		first := slices.IndexFunc(f.documents, func(doc *document) bool { return doc.value != nil })
 		layers = append(layers, layer{file: f, document: max(0, first), isShared: isShared, isDefault: isDefault})
 	}
@@ -118,9 +120,10 @@ func (d *deployer) inlineRoots(start valuePath, document any, isKustomization bo
 
 // layersFor returns the layers in which a new entry of a list might take effect for only one release, the best first.
 // It never copies a list that the release has already, because the copy would hide later edits of the original.
-func (pl *placer) layersFor(r *helmRelease, list valuePath) (layers []layer) {
+// added is the text of the entry, for a resource in a namespace. Both can be empty.
+func (pl *placer) layersFor(r *helmRelease, list valuePath, namespace, added string) (layers []layer) {
 	all := pl.layersOf(r)
-	own := filter(all, func(l layer) bool { return !l.isShared })
+	own := filter(all, func(l layer) bool { return !l.isShared && !pl.bindsChart(r.deployer, l.file, namespace, added) })
 	effective, _ := list.outermost().in(r.values).([]any)
 	hasList := func(l layer) bool { return list.outermost().in(l.values()) != nil }
 	for _, l := range slices.Backward(own) {
@@ -128,7 +131,8 @@ func (pl *placer) layersFor(r *helmRelease, list valuePath) (layers []layer) {
 			layers = append(layers, l)
 		}
 	}
-	isWrittenElsewhere := !slices.ContainsFunc(all, hasList) && r.Dir.IsDir() // such as in a ConfigMap
+	isEffective := func(l layer) bool { return reflect.DeepEqual(list.outermost().in(l.values()), any(effective)) }
+	isWrittenElsewhere := !slices.ContainsFunc(all, isEffective) && r.Dir.IsDir() // such as in a ConfigMap
 	isInherited := !slices.ContainsFunc(own, hasList) && !isWrittenElsewhere
 	if len(effective) == 0 || isInherited {
 		layers = append(layers, filter(own, func(l layer) bool { return !l.isDefault && !hasList(l) })...)
@@ -143,7 +147,7 @@ func (pl *placer) layersFor(r *helmRelease, list valuePath) (layers []layer) {
 func (pl *placer) valuesSource(r *helmRelease, list valuePath) result.Source {
 	layers := filter(pl.layersOf(r), func(l layer) bool { return !l.isShared && !l.isDefault })
 	if list != nil {
-		layers = append(pl.layersFor(r, list), layers...)
+		layers = append(pl.layersFor(r, list, "", ""), layers...)
 	}
 	if len(layers) == 0 {
 		return result.Source{}

@@ -175,7 +175,7 @@ type candidateList struct {
 }
 
 // candidateLists returns the lists that might give a release a grant, the likeliest first. The grant can lack its subject.
-func (pl *placer) candidateLists(r *helmRelease, wanted repair.Grant) (lists []*candidateList) {
+func (pl *placer) candidateLists(t *task, r *helmRelease, wanted repair.Grant) (lists []*candidateList) {
 	byPath, hasEntries := map[string]*candidateList{}, map[string]bool{}
 	add := func(path valuePath, rank evidence, entries []any) {
 		if byPath[path.String()] == nil {
@@ -217,7 +217,32 @@ func (pl *placer) candidateLists(r *helmRelease, wanted repair.Grant) (lists []*
 	slices.SortStableFunc(lists, func(a, b *candidateList) int {
 		return cmp.Or(cmp.Compare(a.evidence, b.evidence), len(b.path)-len(a.path))
 	})
-	return lists
+	return r.withoutOtherApplications(lists, cmp.Or(t.edits[0].Beside, t.Object.Name))
+}
+
+// withoutOtherApplications is for a release with several applications, each with the same lists below its own name.
+// It drops a list if one like it is below a part of the name of a workload or resource.
+func (r *helmRelease) withoutOtherApplications(lists []*candidateList, name string) []*candidateList {
+	isOwn := func(list *candidateList) bool {
+		for i, step := range list.path[:len(list.path)-1] {
+			label, isKey := step.(string)
+			if !isKey {
+				label, _ = list.path[:i+1].with("name").in(r.values).(string)
+			}
+			if label != "" && strings.Contains("-"+name+"-", "-"+label+"-") {
+				return true
+			}
+		}
+		return false
+	}
+	own := filter(lists, isOwn)
+	return filter(lists, func(list *candidateList) bool {
+		last := len(list.path) - 1
+		isAlike := func(other *candidateList) bool {
+			return len(other.path) == len(list.path) && other.path[last] == list.path[last]
+		}
+		return isOwn(list) || !slices.ContainsFunc(own, isAlike)
+	})
 }
 
 // takesListOf reports whether another release's list can exist in this one. Wrapper charts differ, but have the same top-level key.

@@ -139,17 +139,19 @@ func (pl *placer) findEntries(ctx context.Context, t *task, r *helmRelease, know
 	for _, g := range t.wanted {
 		i := slices.IndexFunc(known, func(other trial) bool { return other.covers(g) })
 		if i < 0 {
-			working, likeliest := pl.tryLists(ctx, r, g, allowed)
+			working, likeliest := pl.tryLists(ctx, t, r, g, allowed)
 			if len(working) != 1 {
-				t.reason = pl.whyNoEntry(r, working, likeliest)
+				t.reason, t.isListed = pl.whyNoEntry(r, working, likeliest), likeliest != nil
 				return known
 			}
 			i, known = len(known), append(known, working[0])
 		}
 		entries = append(entries, known[i].entry)
 	}
+	t.isListed = true
 	var methods []method
-	for _, l := range pl.layersFor(r, entries[0].list) {
+	layers := pl.layersFor(r, entries[0].list, t.edits[0].Object.Namespace, describeEntries(entries))
+	for _, l := range layers {
 		add := func(values any) any {
 			for _, e := range entries {
 				values = e.addTo(values, r.values)
@@ -163,17 +165,20 @@ func (pl *placer) findEntries(ctx context.Context, t *task, r *helmRelease, know
 	}
 	t.deployer, t.entries, t.allowed, t.methods = r.deployer, entries, allowed, append(methods, t.methods...)
 	t.reason = fmt.Sprintf("a new entry of %s would not change only this release and environment", pl.describeList(r, entries[0].list))
+	if len(layers) == 0 {
+		t.reason = fmt.Sprintf("%s comes from a ConfigMap, a parameter or values that other releases share", entries[0].list)
+	}
 	return known
 }
 
 // tryLists returns the first entry of each list that gives a release one grant, and nothing unwanted. likeliest can be nil.
-func (pl *placer) tryLists(ctx context.Context, r *helmRelease, g repair.Grant, allowed []repair.Grant) (
+func (pl *placer) tryLists(ctx context.Context, t *task, r *helmRelease, g repair.Grant, allowed []repair.Grant) (
 	working []trial, likeliest valuePath,
 ) {
 	before, _ := pl.renderWith(ctx, r, nil) // releaseFor has rendered it
 	trials := 0
-	for _, list := range pl.candidateLists(r, g) {
-		if slices.ContainsFunc(working, func(t trial) bool { return t.list.isBelow(list.path) }) {
+	for _, list := range pl.candidateLists(t, r, g) {
+		if slices.ContainsFunc(working, func(other trial) bool { return other.list.isBelow(list.path) }) {
 			continue // a copy of the enclosing item is only a longer form of that entry
 		}
 		for _, value := range list.entries[:min(len(list.entries), maxTrials-trials)] {
@@ -186,7 +191,7 @@ func (pl *placer) tryLists(ctx context.Context, r *helmRelease, g repair.Grant, 
 			if list.evidence == withoutEntries && !affectsKind {
 				break
 			}
-			if likeliest == nil {
+			if likeliest == nil && affectsKind {
 				likeliest = list.path
 			}
 			if isRendered && isAddition && next.covers(g) && repair.AreAllWanted(gained, allowed) {
@@ -262,7 +267,7 @@ func (r *Repository) ValuesOf(ctx context.Context, environment string, e repair.
 	}
 	wanted := cmp.Or(append(pl.wantedBy(t), repair.Grant{Kind: e.Object.Kind})...)
 	var list valuePath
-	if lists := pl.candidateLists(own, wanted); len(lists) > 0 && lists[0].evidence != withoutEntries {
+	if lists := pl.candidateLists(t, own, wanted); len(lists) > 0 && lists[0].evidence != withoutEntries {
 		list = lists[0].path
 	}
 	isInEnvironment := func(other *deployer) bool { return other.view == own.deployer.view }
