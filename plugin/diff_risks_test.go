@@ -85,6 +85,29 @@ func TestFirstRouteFromOutside(t *testing.T) {
 	})
 }
 
+func TestFirstIngress(t *testing.T) {
+	ingressTo := func(backend, path string) string {
+		return customResource("networking.k8s.io/v1", "Ingress", "data/"+backend, "ingressClassName: nginx, rules: [{host: stock.example.com, "+
+			"http: {paths: [{path: "+path+", pathType: Prefix, backend: {service: {name: "+backend+", port: {number: 80}}}}]}}]")
+	}
+	ingress := ingressTo("stock", "/")
+	gateway, route := gatewayWithHosts("LoadBalancer", "'*'"), routeFromOutside("data/stock", "stock.example.com", "stock")
+	strict := meshtest.Object("PeerAuthentication", "data/default", "mtls: {mode: STRICT}")
+	controller := strings.ReplaceAll(workerKinds["Deployment"](""), "{app: worker}", "{app: worker, app.kubernetes.io/name: ingress-nginx}")
+	needsToken := meshtest.Object("RequestAuthentication", "data/stock", "jwtRules: [{issuer: login, jwksUri: 'https://a.example/k'}]") +
+		stockPolicy("{from: [{source: {requestPrincipals: ['*']}}]}", "{to: [{operation: {paths: [/healthz]}}]}")
+	const open = `^data/stock becomes reachable .*, without a token unless its Ingress requires one, at stock.example.com`
+	runRiskCases(t, openMesh, map[string]riskCase{
+		"new":                 {"", ingress, open},
+		"known controller":    {controller, controller + ingress, open},
+		"token for its paths": {needsToken, needsToken + ingressTo("stock", "/api"), `cluster, only with a token, at`},
+		"denied":              {strict, strict + ingress, ""},
+		"other path":          {ingressTo("stock", "/api"), ingress, ""},
+		"gateway had a route": {gateway + route, gateway + route + ingress, ""},
+		"moved application":   {httpApplication("data/old") + ingressTo("old", "/"), ingress, ""},
+	})
+}
+
 func TestImportOfAHostThatDeniesTheClient(t *testing.T) {
 	sidecar := func(selector, hosts string) string {
 		return meshtest.Object("Sidecar", "shop/own", selector, "egress: [{hosts: [istio-system/*, "+hosts+"]}]")
@@ -136,8 +159,10 @@ func TestEntryCapturesAPort(t *testing.T) {
 	}
 	const want = `^ServiceEntry shop/vendor captures every connection to an undeclared host on port 5432, also in other namespaces\.`
 	runRiskCases(t, openMesh, map[string]riskCase{
-		"new":           {"", entry("resolution: DNS"), want},
-		"exported":      {entry("resolution: DNS, exportTo: [.]"), entry("resolution: DNS"), want},
+		"new":      {"", entry("resolution: DNS"), want},
+		"exported": {entry("resolution: DNS, exportTo: [.]"), entry("resolution: DNS"), want},
+		"two ports": {"", strings.Replace(entry("resolution: DNS"), "ports: [", "ports: [{number: 5433, name: b, protocol: TCP}, ", 1),
+			"on ports 5432.*5433, also"},
 		"addresses":     {"", entry("resolution: DNS, addresses: [203.0.113.7]"), ""},
 		"own namespace": {"", entry("resolution: DNS, exportTo: [.]"), ""},
 		"forwards":      {"", entry("resolution: NONE"), ""},

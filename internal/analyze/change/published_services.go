@@ -22,6 +22,7 @@ type guard int
 
 const (
 	unguarded guard = iota
+	guardUnknownIngress
 	guardUnknown
 	guardHeader
 	guardAddress
@@ -32,14 +33,15 @@ const (
 )
 
 var guardTexts = [...]string{
-	unguarded:        "without a token",
-	guardUnknown:     "without a token unless its gateway requires one",
-	guardHeader:      "only with certain headers or parameters",
-	guardAddress:     "without a token, but only from certain addresses",
-	guardFilter:      "behind a filter that might require a token",
-	guardAuthorizer:  "behind external authorization",
-	guardCertificate: "only with a client certificate",
-	guardToken:       "only with a token",
+	unguarded:           "without a token",
+	guardUnknownIngress: "without a token unless its Ingress requires one",
+	guardUnknown:        "without a token unless its gateway requires one",
+	guardHeader:         "only with certain headers or parameters",
+	guardAddress:        "without a token, but only from certain addresses",
+	guardFilter:         "behind a filter that might require a token",
+	guardAuthorizer:     "behind external authorization",
+	guardCertificate:    "only with a client certificate",
+	guardToken:          "only with a token",
 }
 
 // publication has the external requests that a change sends to one Service.
@@ -53,6 +55,8 @@ type publication struct {
 	isSuccessor bool
 	// isDirect is true if clients use the Service's own LoadBalancer or NodePort.
 	isDirect bool
+	// hasIngress is true if an Ingress leads to the Service without a gateway.
+	hasIngress bool
 }
 
 // appPort is a port of all versions of an application.
@@ -78,20 +82,16 @@ func (r *risks) recordPublished(d *reach.Difference) {
 		if d.Client.Kind == reach.ExternalClient {
 			svc = head.Service(d.Request.Entry.Namespace, d.Request.Entry.Service)
 		}
-		arrives := p.Last().Hop == dataplane.Container && !p.Outcome.Failed() && server != nil && !server.Placeholder()
-		if !arrives || svc == nil || r.selected != nil && !r.selected.has(server) && !r.selected.has(gateway) {
+		if !arrivesAtKnownPod(p) || svc == nil || r.selected != nil && !r.selected.has(server) && !r.selected.has(gateway) {
 			continue
 		}
-		found := r.published[head.Host(svc)]
-		if found == nil {
-			found = &publication{service: svc, hosts: sets.New[string](), guards: map[string]guard{}, servers: sets.New[appPort]()}
-			found.source = svc.Ref().Source
+		found := r.publicationOf(svc, func() result.Source {
 			routes := head.GatewayRoutes(gateway)
 			if used := slices.IndexFunc(routes, p.UsesRouteOf); used >= 0 {
-				found.source = routes[used].Ref().Source
+				return routes[used].Ref().Source
 			}
-			r.published[head.Host(svc)] = found
-		}
+			return svc.Ref().Source
+		})
 		if old := r.networks[reach.Base].Destination(d.Before.Worst); old != nil && !d.Before.AlwaysFails() {
 			found.isSuccessor = found.isSuccessor || head.Service(old.Namespace, old.Name) == nil
 		}
@@ -102,12 +102,31 @@ func (r *risks) recordPublished(d *reach.Difference) {
 		if port := svc.Port(cmp.Or(p.Backend().Port, d.Request.Port)); port != nil {
 			found.servers.Insert(appPortOf(server, dataplane.TargetPort(port, server)))
 		}
-		path, _, _ := strings.Cut(d.Request.Path, "?")
-		request := reach.MethodOf(&d.Request) + " " + cmp.Or(path, "/")
-		needed := guardOf(&d.Request, p, gateway)
-		if weakest, isKnown := found.guards[request]; !isKnown || needed < weakest {
-			found.guards[request] = needed
+		found.addGuard(&d.Request, guardOf(&d.Request, p, gateway))
+	}
+}
+
+func arrivesAtKnownPod(p *dataplane.Path) bool {
+	server := p.Last().Flow.At
+	return p.Last().Hop == dataplane.Container && !p.Outcome.Failed() && server != nil && !server.Placeholder()
+}
+
+// publicationOf calls source only for the first request to a Service.
+func (r *risks) publicationOf(svc *dataplane.Service, source func() result.Source) *publication {
+	host := r.networks[reach.Head].Host(svc)
+	if r.published[host] == nil {
+		r.published[host] = &publication{
+			service: svc, source: source(), hosts: sets.New[string](), guards: map[string]guard{}, servers: sets.New[appPort](),
 		}
+	}
+	return r.published[host]
+}
+
+func (p *publication) addGuard(r *dataplane.Request, needed guard) {
+	path, _, _ := strings.Cut(r.Path, "?")
+	request := reach.MethodOf(r) + " " + cmp.Or(path, "/")
+	if weakest, isKnown := p.guards[request]; !isKnown || needed < weakest {
+		p.guards[request] = needed
 	}
 }
 
@@ -235,6 +254,8 @@ func (p *publication) warning() result.Warning {
 		w.At = "a port of every node"
 	case p.isDirect:
 		w.At = "its own load balancer"
+	case p.hasIngress:
+		w.At = "the address of its Ingress"
 	default:
 		w.At = "the gateway's address"
 	}

@@ -4,11 +4,14 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
@@ -55,6 +58,7 @@ func (r *risks) warnings(ctx context.Context, d *result.Diff) []result.Warning {
 	if r == nil || !r.canCheckDeclarations() {
 		return nil
 	}
+	r.recordIngresses(ctx)
 	return slices.Concat(r.firstOutsideRoutes(), r.deniedImports(ctx, d), r.movedTargetPorts(), r.capturedPorts(d))
 }
 
@@ -90,6 +94,8 @@ func (r *risks) capturedPorts(d *result.Diff) (warnings []result.Warning) {
 		}
 		return slices.Compare([]string{a.entry, a.host}, []string{b.entry, b.host})
 	}
+	var firstPorts []capturedPort // of each entry
+	ports := map[string][]string{}
 	for _, c := range slices.SortedFunc(maps.Keys(r.captured), byPort) {
 		isReported := slices.ContainsFunc(d.Calls, func(call result.CallChange) bool {
 			isFailure := call.Fate == broken || call.Fate == result.CallUnreachable
@@ -98,8 +104,18 @@ func (r *risks) capturedPorts(d *result.Diff) (warnings []result.Warning) {
 		if isReported {
 			continue
 		}
-		message := effect.Problem("ServiceEntry %s captures every connection to an undeclared host on port %d, also in other namespaces.",
-			c.entry, c.port).Next("List the IP addresses of %s in spec.addresses.", c.host)
+		if ports[c.entry] == nil {
+			firstPorts = append(firstPorts, c)
+		}
+		ports[c.entry] = lists.AppendNew(ports[c.entry], strconv.Itoa(c.port))
+	}
+	for _, c := range firstPorts {
+		where := "port " + ports[c.entry][0]
+		if len(ports[c.entry]) > 1 {
+			where = "ports " + textui.Examples(ports[c.entry], namedInWarning)
+		}
+		message := effect.Problem("ServiceEntry %s captures every connection to an undeclared host on %s, also in other namespaces.",
+			c.entry, effect.Wording(where)).Next("List the IP addresses of %s in spec.addresses.", c.host)
 		warnings = append(warnings, riskWarning(result.WarnCapturedPort, r.captured[c], message))
 	}
 	return warnings
