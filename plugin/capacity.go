@@ -297,6 +297,9 @@ func (f *capacityFlags) estimate(
 	ctx context.Context, base, in *input.Mesh, q capacity.Question, bar *progress,
 ) (*result.Capacity, error) {
 	if base != nil {
+		unchanged := *base.Snapshot
+		unchanged.Overrides = in.Snapshot.Overrides // as in scope, flags such as --set-env describe the mesh, not the change
+		base.Snapshot = &unchanged
 		q.Before = &capacity.Question{}
 		if err := addSizes(q.Before, base, bar); err != nil {
 			return nil, err

@@ -154,6 +154,7 @@ type istiod struct {
 
 	before     *istiod // the same revision without the change; can be nil
 	configured int64   // the number of pods according to the resources, whatever was measured
+	savedShare float64 // the share of the busiest pod's peak that the change saves, from 0 to 1
 
 	replaced []Scrape // the pods that ran in the last 7 days, but no longer do
 

@@ -126,6 +126,9 @@ func (e *istiod) add(m *moment, which, pods int, connections float64, text strin
 		pod := e.raiseToRecentHigh(&c)
 		if pod != "" && which == 0 {
 			c.Text = joined(c.Text, "PEAK is the 7-day high of "+pod+", which exceeds the estimate")
+			if e.savedShare > 0 {
+				c.Text += ", less the share that the change saves"
+			}
 		}
 	}
 	e.Cases, e.loads = append(e.Cases, c), append(e.loads, l)

@@ -24,14 +24,14 @@ func (e *istiod) adoptMeasurements() {
 	if e.configured == before.configured {
 		e.Settings.Replicas, e.above = before.Settings.Replicas, before.above
 	}
-	ratio := before.actual.Connections.Times
-	if ratio == 0 || e.Load.Connections == 0 {
-		return
+	if ratio := before.actual.Connections.Times; ratio > 0 && e.Load.Connections > 0 {
+		unpredicted := float64(before.Load.Connections) * (1 - 1/ratio)
+		predicted := float64(e.Load.Connections)
+		e.actual.Connections.Times = max(predicted+unpredicted, 1) / predicted
+		e.Load = e.actual.on(e.Load)
 	}
-	unpredicted := float64(before.Load.Connections) * (1 - 1/ratio)
-	predicted := float64(e.Load.Connections)
-	e.actual.Connections.Times = max(predicted+unpredicted, 1) / predicted
-	e.Load = e.actual.on(e.Load)
+	e.cases()
+	e.savedShare = max(1-e.loads[0].peak()/before.loads[0].peak(), 0)
 }
 
 // change returns nil unless the revision exists before a change.

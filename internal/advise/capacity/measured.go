@@ -1,10 +1,6 @@
 package capacity
 
-import (
-	"cmp"
-
-	"github.com/mesh-audit/mesh-audit/audit/result"
-)
+import "github.com/mesh-audit/mesh-audit/audit/result"
 
 func (e *istiod) measuredPods() []result.ScrapedPod {
 	if e.Scraped == nil {
@@ -26,17 +22,18 @@ func (e *istiod) unexplained() float64 {
 // The high is not a multiplier, because it can come from a restart. It includes pages that the kernel can reclaim,
 // so it cannot prove that a pod would be OOM-killed.
 func (e *istiod) raiseToRecentHigh(c *result.Case) (pod string) {
-	for _, p := range e.measuredPods() {
-		if p.Highest > c.Peak {
-			c.Peak = p.Highest
-			pod = p.Name
+	raise := func(high int64, name string) {
+		high -= int64(e.savedShare * float64(high))
+		if high > c.Peak {
+			c.Peak = high
+			pod = name
 		}
 	}
+	for _, p := range e.measuredPods() {
+		raise(p.Highest, p.Name)
+	}
 	for _, p := range e.replaced {
-		if p.Highest > c.Peak {
-			c.Peak = p.Highest
-			pod = "the replaced pod " + p.Pod
-		}
+		raise(p.Highest, "the replaced pod "+p.Pod)
 	}
 	if c.Verdict == result.Fits && ofMemory(*c) > comfortable {
 		c.Verdict = result.Tight
@@ -44,14 +41,13 @@ func (e *istiod) raiseToRecentHigh(c *result.Case) (pod string) {
 	return pod
 }
 
-// reducesLoad reports whether a change or a what-if scenario gives the busiest pod fewer connections or less configuration
-// than the same scenario does today. The recent high then says nothing about it.
+// reducesLoad reports whether a what-if scenario gives the busiest pod fewer connections or less configuration than the same
+// scenario does today. The recent high then says nothing about it.
 func (e *istiod) reducesLoad(m *moment, scenario int, l *podLoad) bool {
-	if !m.event && e.before == nil {
+	if !m.event {
 		return false
 	}
 	const roundingError = 1024 // bytes
-	running := cmp.Or(e.before, e)
-	today := e.loadOf(&running.Load, running.loads[scenario].connections, &m.settings)
+	today := e.loadOf(&e.Load, e.loads[scenario].connections, &m.settings)
 	return l.peak() < today.peak()-roundingError
 }

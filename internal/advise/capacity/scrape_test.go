@@ -146,6 +146,17 @@ func TestMeasurementsDecideTheVerdict(t *testing.T) {
 			t.Errorf("%s: the peak %d or the limit %d is below a measurement", name, peak, got.Enough.Limit)
 		}
 	}
+
+	// A change that removes 1 of 100 proxies saves at most 1% of the high.
+	smaller := *a
+	smaller.Proxies = a.Proxies[1:]
+	got := capacity.Estimate(capacity.Question{
+		Snapshot: read.Snapshot(), Audit: &smaller, Before: &capacity.Question{Snapshot: read.Snapshot(), Audit: a},
+		Scrapes: []capacity.Scrape{{Pod: "a", Connections: 100, Resident: 150 << 20, Highest: 2000 << 20}},
+	}).Istiods[0]
+	if peak := got.Change.Peak; got.Verdict != result.Tight || peak.Base != 2000<<20 || peak.Head < 1980<<20 || peak.Head >= peak.Base {
+		t.Errorf("a small change: got %q and %+v", got.Verdict, peak)
+	}
 }
 
 func TestScrapeErrors(t *testing.T) {
