@@ -204,8 +204,6 @@ type Knob struct {
 	CPU    float64 `json:"cpuSeconds"`          // CPU time saved per full push
 	Bytes  int64   `json:"bytes"`               // configuration saved over all connections
 	Needs  string  `json:"condition,omitempty"` // prerequisites and side effects of the recommendation
-	// Never set. For the effect of manifests that are applied with --on, see "change".
-	Proposed bool `json:"proposed,omitempty"`
 }
 
 // Conflict is an istiod or autoscaling setting that conflicts with another.
