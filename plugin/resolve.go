@@ -62,7 +62,7 @@ func candidatesFor(name string, filter audit.Selection) ([]candidate, error) {
 // workloadType returns "deployment" for "deploy" or "Deployment.apps", and "" for an unknown type.
 func workloadType(typed string) string {
 	kind, _, _ := strings.Cut(strings.ToLower(typed), ".")
-	if isServiceEntryType(kind) { // it selects no proxy, so scope reports on its hosts
+	if input.IsKind("ServiceEntry", kind) { // it selects no proxy, so scope reports on its hosts
 		return "serviceentry"
 	}
 	return workloadTypes[kind]

@@ -21,12 +21,6 @@ import (
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
-// isServiceEntryType accepts the names that kubectl does.
-func isServiceEntryType(typed string) bool {
-	kind, _, _ := strings.Cut(strings.ToLower(typed), ".")
-	return slices.Contains([]string{"se", "serviceentry", "serviceentries"}, kind)
-}
-
 // hostsNamedBy returns the hosts that an argument of scope names, directly or as the [NAMESPACE/]NAME of their ServiceEntry.
 func hostsNamedBy(g *global, snap *snapshot.Snapshot, argument string) ([]string, error) {
 	namespace, name, isQualified := strings.Cut(argument, "/")

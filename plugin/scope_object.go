@@ -106,12 +106,14 @@ func (o *scopeOptions) mayNameProxy(snap *snapshot.Snapshot) bool {
 	return o.selection.narrowed() && (isNamespace || o.objects[0].kinds[0] == "Service")
 }
 
-// namedObject returns the resource of the argument. It returns neither a resource nor an error if the argument names a proxy.
+// namedObject returns the resource of the argument.
+// It returns neither a resource nor an error if the argument is the NAMESPACE/NAME of a proxy or a ServiceEntry.
 func (o *scopeOptions) namedObject(g *global, in *input.Mesh) (object *snapshot.Meta, err error) {
 	var noProxy error
 	if o.mayNameProxy(in.Snapshot) {
 		noProxy = o.selection.resolve(in)
-		if noProxy == nil {
+		hosts, _ := hostsNamedBy(g, in.Snapshot, o.selection.asked)
+		if noProxy == nil || len(hosts) > 0 {
 			return nil, nil
 		}
 	}
