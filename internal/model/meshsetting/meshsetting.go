@@ -29,6 +29,9 @@ func Check(setting string) error {
 	if _, hasPrefix := fields["meshConfig"]; hasPrefix {
 		return errors.New("omit the prefix meshConfig")
 	}
+	if strings.Contains(setting, "={}") {
+		return errors.New("{} is a list with one empty string, as with helm --set. To remove a field, use PATH=null")
+	}
 	if err := checkNames(fields, schema, ""); err != nil {
 		return err
 	}
@@ -93,6 +96,12 @@ func checkNames(value any, message protoreflect.MessageDescriptor, path string) 
 			return fmt.Errorf("the mesh configuration has no field %s%s%s", path, name, nameHint(name, message))
 		}
 		if field.IsMap() {
+			entries, _ := fields[name].(map[string]any)
+			for _, entry := range entries {
+				if _, isNested := entry.(map[string]any); isNested && field.MapValue().Message() == nil {
+					return fmt.Errorf(`%s%s: escape the dots in a key, as in 'kubernetes\.io/metadata\.name=shop'`, path, name)
+				}
+			}
 			continue
 		}
 		if err := checkNames(fields[name], field.Message(), path+name+"."); err != nil {

@@ -41,6 +41,8 @@ func TestCheck(t *testing.T) {
 		"defaultServiceExport={.}":           "Did you mean defaultServiceExportTo?",
 		"discoverySelectors[1].labels.a=b":   "no field discoverySelectors[1].labels",
 		"defaultServiceExportTo=.":           "The field is a list",
+		"defaultServiceExportTo={}":          "use PATH=null",
+		"defaultConfig.proxyMetadata.a.b=c":  "escape the dots",
 		"outboundTrafficPolicy.mode=BLOCKED": "outboundTrafficPolicy.mode",
 		"extensionProviders[0].envoyExtAuthzHttp.includeAdditionalHeadersInCheck.authorization=Bearer c2VjcmV0LXRva2Vu": "credential",
 	} {
