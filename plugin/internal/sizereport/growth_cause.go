@@ -39,7 +39,8 @@ func largestCause(r *growth.Report) (largest growthCause) {
 		}
 		consider(growthResourceName(resource), resource.Bytes.Delta())
 		isStillSent := resource.Proxies.Before > 0 && resource.Proxies.After > 0
-		if isStillSent && resource.Proxies.Delta() != 0 {
+		isComparable := r.Proxies.Delta() == 0 || hasSameSize(resource) // more pods also make a Service larger
+		if isStillSent && isComparable && resource.Proxies.Delta() != 0 {
 			redistributed += resource.Bytes.Delta()
 			resources++
 		}
