@@ -78,7 +78,7 @@ func TestAdviceNamesTheResourceToEdit(t *testing.T) {
 			denyAll + granted + route("shop/site", "name: stock, namespace: data"), "It lets shop/public-istio reach data/stock on port 80."},
 		"subset": {versioned("v1"), versioned("v2"), "Next: Correct or revert the edit to Deployment shop/worker."},
 		"serviceName": {headlessDatabase, strings.Replace(headlessDatabase, "serviceName: db", "serviceName: pg", 1),
-			"Cause: StatefulSet data/db changed: spec.serviceName: db -> pg Next:"},
+			"Cause: StatefulSet data/db changed: spec.serviceName: db -> pg detail: Service data/db"},
 		"Rollout":                  {allows("shop/worker") + rollout, allows("shop/worker") + renamed, blamesRollout},
 		"Rollout and another edit": {allows("shop/worker") + rollout, allows("shop/worker") + renamed + strict, blamesRollout},
 	} {

@@ -146,7 +146,7 @@ func TestRepairedRenameHasNoWarning(t *testing.T) {
 	if status != 0 || strings.Contains(output, "403") {
 		t.Errorf("exit status %d\n%s", status, output)
 	}
-	_, output = diffManifests(t, allowing("worker")+worker, allowing("worker", "wroker")+worker, "--fail-on", "lost")
+	_, output = diffManifests(t, allowing("worker")+worker, allowing("worker", "wroker")+worker, "--fail-on", "lost", "--all")
 	expectText(t, output, `warning\[MA1017\]`)
 }
 

@@ -16,6 +16,7 @@ type lawCase struct {
 	conditions       string // empty: recommendedCheck
 	want             int
 	pattern, absent  string
+	flags            []string
 }
 
 func runLawCases(t *testing.T, mesh string, cases []lawCase) {
@@ -23,7 +24,7 @@ func runLawCases(t *testing.T, mesh string, cases []lawCase) {
 	t.Chdir(t.TempDir())
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			status, report := c.part.diff(t, mesh+c.base, mesh+c.head, cmp.Or(c.conditions, recommendedCheck))
+			status, report := c.part.diff(t, mesh+c.base, mesh+c.head, cmp.Or(c.conditions, recommendedCheck), c.flags...)
 			isUnwanted := c.absent != "" && strings.Contains(report, c.absent)
 			if status != c.want || isUnwanted || !regexp.MustCompile(c.pattern).MatchString(report) {
 				t.Errorf("exit code %d, want %d with %q and without %q: %s", status, c.want, c.pattern, c.absent, report)
@@ -261,7 +262,7 @@ func TestAdviceForChanges(t *testing.T) {
 	runLawCases(t, lawMesh, []lawCase{
 		{
 			name: "renamed Gateway", base: ingressFeature, head: strings.ReplaceAll(ingressFeature, "public", "outer"),
-			pattern: `1\. apply Gateway edge/outer 2\. apply VirtualService shop/site 3\. delete Gateway edge/public`,
+			pattern: `1\. apply Gateway edge/outer 2\. apply VirtualService shop/site 3\. delete Gateway edge/public`, flags: []string{"--all"},
 		},
 		{ // istiod ignores one of two TLS servers with the same host
 			name: "renamed TLS Gateway", base: egressFeature, head: strings.ReplaceAll(egressFeature, "outbound", "outer"),
@@ -269,7 +270,7 @@ func TestAdviceForChanges(t *testing.T) {
 		},
 		{
 			name: "pods before their route", head: newPods + replacedOnce(t, canaryFeature, "v2", "v3"),
-			pattern: `apply Deployment shop/cart-v3.* 3\. apply VirtualService shop/cart`,
+			pattern: `apply Deployment shop/cart-v3.* 3\. apply VirtualService shop/cart`, flags: []string{"--all"},
 		},
 		{
 			name: "fix without workloads", head: meshtest.Object("Sidecar", "shop/default", "egress: [{hosts: [edge/*]}]"), part: noWorkloads,

@@ -165,6 +165,9 @@ func (c *comment) cause(block findingBlock, i int) {
 		text = "The same as above."
 	}
 	for _, note := range block[i].details {
+		if note.Label == afterLabel {
+			note.Text = "the result is " + note.Text
+		}
 		text = strings.TrimPrefix(endSentence(text)+" "+textui.Sentence(note.Text), ". ")
 	}
 	if f := block[i]; f.evidence.Text != "" && isObserved(f.view.ranked[0]) { // a reader cannot find this client in the manifests

@@ -127,7 +127,11 @@ func (f *changeFinding) detailsAndEvidence() []textui.Note {
 }
 
 func (f *changeFinding) key() string {
-	return fmt.Sprintf("%d %q", f.kind, []string{f.label, f.text, f.identity, strings.Join(f.subjects, ",")})
+	subjects := f.subjects
+	if f.kind == exposureNote || f.kind == warningNote && f.label != "" { // their hosts and files can differ between environments
+		subjects = nil
+	}
+	return fmt.Sprintf("%d %q", f.kind, []string{f.label, f.text, withoutLocations(f.identity), strings.Join(subjects, ",")})
 }
 
 // findingList has the findings of all environments. Text, Markdown and the page print it.
@@ -205,10 +209,19 @@ func mergeFindings(same []*changeFinding) *changeFinding {
 		merged.environments = append(merged.environments, f.environments...)
 		merged.variants = append(merged.variants, f.variants...)
 		merged.causes = append(merged.causes, f.causes...)
+		merged.subjects = distinct(slices.Concat(merged.subjects, f.subjects))
 		merged.decides = merged.decides || f.decides
 	}
 	merged.environments = distinct(merged.environments)
-	merged.causes = distinct(merged.causes)
+	merged.causes = withJoinedLocations(distinct(merged.causes))
+	merged.next.text = withJoinedLocations(mapped(same, func(f *changeFinding) string { return f.next.text }))[0]
+	var details []string
+	for _, f := range same {
+		details = append(details, mapped(f.details, func(note textui.Note) string { return note.Text })...)
+	}
+	for i, note := range merged.details {
+		merged.details[i].Text = withJoinedLocations(append([]string{note.Text}, details...))[0]
+	}
 	return merged
 }
 

@@ -32,13 +32,48 @@ func (v *diffView) editedFiles(calls []*result.CallChange) (files []string) {
 	return distinct(files)
 }
 
+// shortEdits is like editedFiles, but also says what happens to which resource.
+func (v *diffView) shortEdits(calls []*result.CallChange) (edits []string) {
+	for _, c := range calls {
+		for _, in := range v.inputsByID(c.Causes) {
+			switch {
+			case in == nil || c.Unconfirmed:
+			case in.Kind == result.InputObject:
+				edits = append(edits, strings.TrimSuffix(refName(in.Ref())+" "+changeText(in)+" in "+in.Ref().Source.File, " in "))
+			default:
+				edits = append(edits, in.Ref().Source.File)
+			}
+		}
+	}
+	return distinct(edits)
+}
+
+// onlyDropsToken reports whether the requests that needed a JWT no longer do, and no other limit is worth stating.
+func onlyDropsToken(row *result.AccessChange) bool {
+	needsToken := func(allowed result.AllowedRequests) bool { return allowed.Token }
+	if !slices.ContainsFunc(row.Before.Allowed, needsToken) || len(row.After.Perhaps) > 0 {
+		return false
+	}
+	anonymous := row.Before
+	anonymous.Allowed = mapped(row.Before.Allowed, func(allowed result.AllowedRequests) result.AllowedRequests {
+		allowed.Token = false
+		allowed.Issuer = ""
+		return allowed
+	})
+	return row.After.Access == result.AccessAll || permissionText(&anonymous, unlimited) == permissionText(&row.After, unlimited)
+}
+
 // accessNotes has one line for all hosts that are opened to the same clients in the same way.
 func (v *diffView) accessNotes() (notes []*changeFinding) {
 	gain := func(calls []*result.CallChange) string {
 		text := " is opened to " + v.clientNames(calls)
 		var limits []string
 		for _, row := range v.changedAccess(calls) {
-			if row.Change == result.AccessGained && (row.After.Access != result.AccessAll || len(row.After.Perhaps) > 0) {
+			switch {
+			case row.Change != result.AccessGained:
+			case onlyDropsToken(row):
+				limits = append(limits, "now without a JWT")
+			case row.After.Access != result.AccessAll || len(row.After.Perhaps) > 0:
 				limits = append(limits, v.accessSummary(row, namedClients))
 			}
 		}
@@ -55,7 +90,7 @@ func (v *diffView) accessNotes() (notes []*changeFinding) {
 		calls := slices.Concat(hosts...)
 		names := v.targetsOf(calls)
 		notes = append(notes, &changeFinding{
-			kind: accessNote, isAlert: true, subjects: names, causes: v.editedFiles(calls),
+			kind: accessNote, isAlert: true, subjects: names, causes: v.shortEdits(calls),
 			text: "Access to " + listText(names, diffTargets) + gain(hosts[0]),
 		})
 	}
@@ -76,13 +111,28 @@ func (v *diffView) warningNotes() (notes []*changeFinding) {
 		case w.Code == result.WarnFirstOutsideRoute && w.At != "":
 			note = &changeFinding{kind: exposureNote, text: w.Message.Problem + ", at ", variants: []variant{{text: w.At}}}
 			note.causes = []string{w.Source.File}
+			note.subjects = []string{w.At}
 		case w.Code != "": // it names its resource
 			note.causes = nil
-			note.subjects = []string{w.Source.File}
+			note.subjects = []string{v.nameAt(w.Source)}
 		}
 		notes = append(notes, note)
 	}
 	return matchingFirst(notes, func(f *changeFinding) bool { return len(f.subjects) > 0 })
+}
+
+// nameAt names the only changed resource at a location. Without one, it returns the file.
+func (v *diffView) nameAt(source result.Source) string {
+	var names []string
+	for i := range v.Inputs {
+		if ref := v.Inputs[i].Ref(); ref.Source == source {
+			names = append(names, refName(ref))
+		}
+	}
+	if len(names) == 1 {
+		return names[0]
+	}
+	return source.File
 }
 
 const partialText = "only one namespace was read. Resources in other namespaces are missing."
@@ -121,7 +171,11 @@ func (v *diffView) alertNotes(problems []*changeFinding) (notes []*changeFinding
 func (f *changeFinding) covers(c *result.CallChange) bool { return f.view != nil && f.view.included[c] }
 
 func (v *diffView) passthroughText(calls []*result.CallChange) string {
-	return "requests to " + namedHostsText(groupBy(calls, hostOfCall)) + " will become passthrough traffic from " + v.clientNames(calls)
+	clients := v.clientNames(calls)
+	if known := distinct(mapped(knownClientsOf(calls), func(k result.KnownClient) string { return k.Client })); len(known) > 0 {
+		clients = listText(known, namedClients)
+	}
+	return "requests to " + namedHostsText(groupBy(calls, hostOfCall)) + " will become passthrough traffic from " + clients
 }
 
 // withoutProxyText is empty unless workloads lose their proxies, and that is not accepted.

@@ -17,6 +17,7 @@ import (
 const (
 	breakingLabel = "BREAKING:"
 	failedLabel   = "FAILED:"
+	afterLabel    = "after" // of a detail that has the new outcome
 )
 
 // problems returns the findings of one environment that have a headline and a next step, in the order of the reasons.
@@ -186,7 +187,7 @@ func (v *diffView) lossProblems() (list []*changeFinding) {
 		part := v.only(calls)
 		f := part.requestProblem(failedLabel, part.passthroughText(calls))
 		f.next = part.lostStep()
-		f.details = append(f.details, textui.Note{Label: "after", Text: calls[0].After.Text})
+		f.details = append(f.details, textui.Note{Label: afterLabel, Text: calls[0].After.Text})
 		list = append(list, f)
 	}
 	if text := v.withoutProxyText(); text != "" {

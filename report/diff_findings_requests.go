@@ -36,11 +36,25 @@ func causeIDs(c *result.CallChange) string {
 	return fmt.Sprint(c.Causes, c.Unconfirmed)
 }
 
+// byCause groups requests by their causes. Removals from the same files are one cause if they have the same effect and no known client.
+func (v *diffView) byCause(calls []*result.CallChange) [][]*result.CallChange {
+	isOtherEdit := func(in *result.Input) bool { return in == nil || in.Kind != result.InputObject || !in.Head.IsZero() }
+	keys := map[string]string{}
+	for _, same := range groupBy(calls, causeIDs) {
+		first := same[0]
+		isRemoval := len(first.Causes) > 0 && !first.Unconfirmed && !slices.ContainsFunc(v.inputsByID(first.Causes), isOtherEdit)
+		if isRemoval && hasNoKnownClient(same) && !slices.ContainsFunc(same, mayStillBeSent) {
+			keys[causeIDs(first)] = fmt.Sprint(v.editedFiles(same), first.After.Reason, len(formerClientsOf(same)) > 0)
+		}
+	}
+	return groupBy(calls, func(c *result.CallChange) string { return cmp.Or(keys[causeIDs(c)], causeIDs(c)) })
+}
+
 // requestProblems has one finding for each cause of failing requests, and of routes and dependencies that do not work.
 func (v *diffView) requestProblems() (list []*changeFinding) {
 	isProven := v.ProvenCalls()
 	fails := func(c *result.CallChange) bool { return c.Fate == result.CallFails && (isProven == nil || isProven(c)) }
-	for _, calls := range groupBy(v.worstFirst(func(c *result.CallChange) bool { return fails(c) || isUnreachable(c) }), causeIDs) {
+	for _, calls := range v.byCause(v.worstFirst(func(c *result.CallChange) bool { return fails(c) || isUnreachable(c) })) {
 		part := v.only(calls)
 		texts := slices.Concat(part.failingStatements(), part.unreachableStatements())
 		f := part.requestProblem(breakingLabel, strings.TrimSuffix((&diffVerdict{label: breakingLabel, statements: texts}).text(), "."))

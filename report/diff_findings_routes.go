@@ -16,6 +16,9 @@ func (v *diffView) reroutingNotes() (notes []*changeFinding) {
 		return !c.Admitted() && (changesService || isReweighted(c) && !v.isBlockedByRequests())
 	}
 	sameMove := func(c *result.CallChange) string {
+		if c.Rerouted() && isAnsweredByProxy(&c.After) {
+			return " will get a different response: " + c.After.Text + ", instead of " + c.Before.Text
+		}
 		if c.Rerouted() {
 			return " will go to a different service: " + destinationsText(&c.After, "") + ", instead of " + destinationsText(&c.Before, "")
 		}
@@ -37,9 +40,14 @@ func (v *diffView) reroutingNotes() (notes []*changeFinding) {
 	return matchingFirst(notes, func(f *changeFinding) bool { return f.isAlert })
 }
 
+// isAnsweredByProxy reports a redirect or a direct response.
+func isAnsweredByProxy(o *result.Outcome) bool {
+	return slices.ContainsFunc(o.AnsweredBy, func(a result.Answer) bool { return a.Service == "" })
+}
+
 // destinationsText lists the backends of a request with their shares. It names the subsets of one service without that service.
 func destinationsText(o *result.Outcome, service string) string {
-	if len(o.AnsweredBy) == 0 {
+	if len(o.AnsweredBy) == 0 || isAnsweredByProxy(o) {
 		return o.Text
 	}
 	return strings.Join(mapped(o.AnsweredBy, func(a result.Answer) string {
@@ -76,6 +84,8 @@ func (v *diffView) newRouteNotes() (notes []*changeFinding) {
 		switch clients := v.clientNames(calls); {
 		case calls[0].ToAssumedService:
 			return "Requests are now routed to a Service that the input lacks, for "
+		case isAnsweredByProxy(&calls[0].After):
+			return "Requests from " + clients + " now get a redirect or direct response for "
 		case calls[0].Fate == result.CallElsewhere:
 			return "New route from " + clients + " to "
 		default:
@@ -129,7 +139,10 @@ func (v *diffView) orderNotes() []*changeFinding {
 	}
 	first := v.Order.Hazards[0]
 	text := "To avoid a short outage, " + stepText(v.inputs[first.First]) + " before you " + stepText(v.inputs[first.Then])
-	if rest := len(v.Order.Hazards) - 1; rest > 0 {
+	switch rest := len(v.Order.Hazards) - 1; {
+	case len(v.Order.Steps) == 0:
+		text = "No safe order was found for applying the change, so it can cause a short outage. For the constraints, use --all"
+	case rest > 0:
 		text += ". For " + count(rest, "more constraint", "more constraints") + " and the complete order, use --all"
 	}
 	return []*changeFinding{{kind: editNote, text: text}}

@@ -71,7 +71,7 @@ func (v *diffView) hostRows(most int) (texts []string) {
 	if most == 0 {
 		return nil
 	}
-	sameHosts := groupBy(v.candidateRows(), func(r proxyRow) string {
+	sameHosts := groupBy(slices.DeleteFunc(v.candidateRows(), proxyRow.hasOnlyPlaceholders), func(r proxyRow) string {
 		if r.isModification() && r.hasOutboundHost() { // one edit of a chart can modify every host
 			return string(r.kind())
 		}
@@ -108,6 +108,20 @@ func (v *diffView) hostRows(most int) (texts []string) {
 	return texts
 }
 
+// isPlaceholder reports the virtual host that istiod sends to a gateway port without routes.
+func isPlaceholder(c *result.Change) bool {
+	return c.Type == "rds" && c.Part != nil && strings.HasPrefix(*c.Part, "blackhole:")
+}
+
+func (r proxyRow) hasOnlyPlaceholders() bool {
+	for c := range r.changes {
+		if !isPlaceholder(c) {
+			return false
+		}
+	}
+	return true
+}
+
 func (r proxyRow) hasOutboundHost() bool {
 	for c := range r.changes {
 		if c.Service != "" && c.Resource != "virtualInbound" && !isInbound(c) {
@@ -121,9 +135,14 @@ func (r proxyRow) hasOutboundHost() bool {
 func (v *diffView) rowSubjects(r proxyRow) string {
 	var hosts, others []string
 	for c := range r.changes {
+		part := ""
+		if c.Part != nil && !r.isModification() { // the listener itself stays
+			part = "filter chains of "
+		}
 		switch {
+		case isPlaceholder(c):
 		case c.Type == "lds" && c.Resource == "virtualInbound":
-			others = append(others, "the inbound listener")
+			others = append(others, part+"the inbound listener")
 		case isInbound(c):
 			others = append(others, "inbound port "+strings.Trim(strings.TrimPrefix(c.Resource, "inbound"), "|"))
 		case unseen.IsAnyService(c.Service, ""):
@@ -131,7 +150,7 @@ func (v *diffView) rowSubjects(r proxyRow) string {
 		case c.Service != "":
 			hosts = append(hosts, withoutClusterDomain(c.Service))
 		case c.Type == "lds":
-			others = append(others, "listener "+c.Resource)
+			others = append(others, part+"listener "+c.Resource)
 		case c.Type == "rds" && c.Part != nil:
 			hosts = append(hosts, *c.Part)
 		default:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -49,6 +50,27 @@ func (v *diffView) inputTexts(inputs []*result.Input) []string {
 		}
 	}
 	return out
+}
+
+var citedLocation = regexp.MustCompile(`\(([^\s()]+\.(?:ya?ml|json)(?::\d+)?)\)`)
+
+func withoutLocations(text string) string { return citedLocation.ReplaceAllString(text, "()") }
+
+// withJoinedLocations merges the texts that differ only in their files, as for an edit in each environment's overlay.
+func withJoinedLocations(texts []string) []string {
+	return mapped(groupBy(texts, withoutLocations), func(same []string) string {
+		position := -1
+		return citedLocation.ReplaceAllStringFunc(same[0], func(string) string {
+			position++
+			var locations []string
+			for _, text := range same {
+				if found := citedLocation.FindAllStringSubmatch(text, -1); position < len(found) {
+					locations = append(locations, found[position][1])
+				}
+			}
+			return "(" + listText(distinct(locations), namedEnvironments) + ")"
+		})
+	})
 }
 
 // controlled are the kinds that controllers write.

@@ -1,7 +1,6 @@
 package report_test
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -213,10 +212,8 @@ func TestEnvironmentsKeepTheirOwnCause(t *testing.T) {
 	} {
 		var out strings.Builder
 		err := write(&out)
-		for _, name := range []string{"prod", "staging"} {
-			if want := fmt.Sprintf("Deployment shop/web (%s.yaml:3)", name); err != nil || !strings.Contains(out.String(), want) {
-				t.Errorf("%s lacks %q (%v)", format, want, err)
-			}
+		if want := "Deployment shop/web (prod.yaml:3, staging.yaml:3)"; err != nil || !strings.Contains(out.String(), want) {
+			t.Errorf("%s lacks %q (%v)", format, want, err)
 		}
 	}
 }

@@ -15,28 +15,29 @@ type findingsText struct {
 	o DiffOptions
 }
 
+// linesAboveProxies leaves room for the input, the bytes and the first proxy row on a screen of 24 lines.
+const linesAboveProxies = 18
+
 func (t *findingsText) print() {
-	problems, omitted := split(t.problems, visibleFindings)
-	for i, block := range blocksOf(problems) {
-		if i > 0 {
-			t.Blank()
-		}
-		t.block(block)
-	}
-	if len(omitted) > 0 {
-		t.Blank()
-		t.Text(t.omittedProblemsText(omitted))
-	}
-	t.printOutcomes()
+	problems, _ := split(t.problems, visibleFindings)
 	hasOnlyRoutineNotes := len(t.notes) == 0 || t.notes[0].kind > lintNote
 	leadsWithProxies := len(problems) > 0 || hasOnlyRoutineNotes && t.views[0].differenceIsVerdict() && len(t.resized()) > 0
+	fitsScreen := t.findingLines() <= linesAboveProxies
+	t.firstProblem()
+	if !fitsScreen {
+		t.proxies()
+		t.Blank()
+	}
+	t.otherResults()
 	if !leadsWithProxies {
 		t.printNotes()
 	}
-	t.proxies()
+	if fitsScreen {
+		t.proxies()
+	}
 	t.repairs()
 	t.examples(problems)
-	if leadsWithProxies && len(t.notes) > 0 {
+	if notes, omitted := t.listedNotes(); leadsWithProxies && len(notes)+len(omitted) > 0 {
 		t.Blank()
 		t.printNotes()
 	}
@@ -47,6 +48,52 @@ func (t *findingsText) print() {
 		t.Indent().Indent().Shell(offer.command)
 	}
 	t.pointToAll()
+}
+
+// firstProblem also writes the warnings without a location, because they can explain the failure.
+func (t *findingsText) firstProblem() {
+	problems, _ := split(t.problems, visibleFindings)
+	if len(problems) == 0 {
+		return
+	}
+	t.block(blocksOf(problems)[0])
+	notes, _ := split(t.notes, visibleNotes)
+	for _, f := range notes {
+		if f.isGeneralWarning() {
+			t.note(f)
+		}
+	}
+}
+
+func (f *changeFinding) isGeneralWarning() bool {
+	return f.kind == warningNote && f.label != "" && len(f.causes)+len(f.subjects) == 0
+}
+
+// otherResults writes the problems after the first block, and the environments without a problem.
+func (t *findingsText) otherResults() {
+	problems, omitted := split(t.problems, visibleFindings)
+	_, blocks := split(blocksOf(problems), 1)
+	for _, block := range blocks {
+		t.Blank()
+		t.block(block)
+	}
+	if len(omitted) > 0 {
+		t.Blank()
+		t.Text(t.omittedProblemsText(omitted))
+	}
+	t.printOutcomes()
+}
+
+// findingLines measures at a fixed width, so that the order of the report does not depend on the terminal. It returns 0 without a problem.
+func (t *findingsText) findingLines() int {
+	if len(t.problems) == 0 {
+		return 0
+	}
+	var text strings.Builder
+	draft := &findingsText{textui.New(&text, commandWidth, false), t.findingList, t.o}
+	draft.firstProblem()
+	draft.otherResults()
+	return strings.Count(text.String(), "\n")
 }
 
 func (t *findingsText) writer(v *diffView) *diffWriter {
@@ -89,20 +136,33 @@ func (t *findingsText) printOutcomes() {
 	}
 }
 
-func (t *findingsText) printNotes() {
+// listedNotes omits the notes that another part of the report has.
+func (t *findingsText) listedNotes() (notes, omitted []*changeFinding) {
 	hasSection := func(f *changeFinding) bool {
-		return f.kind == lintNote && len(t.views) == 1 && matchesPart("finding")(f.view)
+		return f.kind == lintNote && len(t.views) == 1 && matchesPart("finding")(t.views[0])
 	}
-	notes, omitted := split(slices.DeleteFunc(slices.Clone(t.notes), hasSection), visibleNotes)
+	notes, omitted = split(slices.DeleteFunc(slices.Clone(t.notes), hasSection), visibleNotes)
+	if len(t.problems) > 0 {
+		notes = slices.DeleteFunc(notes, (*changeFinding).isGeneralWarning)
+	}
+	return notes, omitted
+}
+
+func (t *findingsText) printNotes() {
+	notes, omitted := t.listedNotes()
 	for _, f := range notes {
-		if f.label == "" {
-			t.Item(noteStyle(f), "-", t.line(f))
-		} else {
-			t.Headline(noteStyle(f), f.label, t.line(f))
-		}
+		t.note(f)
 	}
 	if len(omitted) > 0 {
 		t.Item(textui.Plain, "-", omittedNotesText(omitted))
+	}
+}
+
+func (t *findingsText) note(f *changeFinding) {
+	if f.label == "" {
+		t.Item(noteStyle(f), "-", t.line(f))
+	} else {
+		t.Headline(noteStyle(f), f.label, t.line(f))
 	}
 }
 
