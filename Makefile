@@ -101,7 +101,7 @@ lint-modules: ## Lint new code in the conformance and e2e modules
 # The latest release, for bench-release and the stored files in testdata/compat.
 API_RELEASE := fc245e4e
 # The commit whose audit/result is the baseline. apidiff would follow the aliases of the other packages, and freeze internal types.
-RESULT_API  := fc245e4e
+RESULT_API  := d49fb483
 
 bin/api/%.export:
 	mkdir -p bin/api && apidiff=$$($(TOOL) -n apidiff) && source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && \
