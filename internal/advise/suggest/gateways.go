@@ -3,6 +3,7 @@ package suggest
 import (
 	"slices"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 )
 
@@ -20,8 +21,21 @@ func (o *Options) selectsGateways(ev *evidence) bool {
 func (a *advisor) addGatewayFilter() error {
 	whole := newAdvisor(newProposer(a.invocation, a.whole, a.omitted))
 	whole.prices = a.prices
-	return whole.addVerified(whole.gatewayFilter())
+	if err := whole.addVerified(whole.gatewayFilter()); err != nil {
+		return err
+	}
+	if _, skipped := a.report.GatewayFilter(); skipped == nil {
+		return nil
+	}
+	blocked := withFlag(Note{Kind: GatewayClusterFilter}, whole.snap, gatewayFilterFlag)[0]
+	_, err := whole.measureNote(&blocked)
+	a.report.unsafeFilterBytes = blocked.GatewayBytes
+	return err
 }
+
+// UnsafeFilterBytes returns the configuration of all gateways without and with a filter that is not safe yet.
+// It is zero unless the selected namespace has gateways.
+func (r *Report) UnsafeFilterBytes() result.Growth { return r.unsafeFilterBytes }
 
 // IsForGateways reports whether the selected namespace has gateways.
 func (r *Report) IsForGateways() bool { return r.forGateways }

@@ -107,8 +107,8 @@ func keepPicker(gateway *client, host string) string {
 	text := fmt.Sprintf("create an EnvoyFilter in namespace %s with an empty spec and the annotation %s=%s.",
 		gateway.namespace, dependency.ReferencedServices, host)
 	if view := gateway.samples[0].View; !view.Behaviours.StableGatewayExtras {
-		return fmt.Sprintf("To keep the cluster, first upgrade Istio %s, which lacks a fix that is in 1.30.6 and 1.31.2. Then %s",
-			view.Version, text)
+		return fmt.Sprintf("To keep the cluster, first upgrade revision %s. Its Istio %s lacks a fix that is in 1.30.6 and 1.31.2. Then %s",
+			view.Revision, view.Version, text)
 	}
 	return "To keep the cluster, " + text
 }

@@ -70,12 +70,8 @@ func (a *advisor) addVerified(candidates []candidate) error {
 		if err != nil {
 			return err
 		}
-		shrinksGateways := false
-		if c.Kind == GatewayClusterFilter {
-			gateways := sizesOf(a.current.Audit).of(a.routers()).bytes()
-			c.GatewayBytes = result.Growth{Base: gateways, Head: gateways - c.Saving.Bytes}
-			shrinksGateways = 2*c.Saving.Bytes > gateways || a.report.forGateways && c.Saving.Bytes > 0
-		}
+		isLargeShare := 2*c.Saving.Bytes > c.GatewayBytes.Base
+		shrinksGateways := c.Kind == GatewayClusterFilter && (isLargeShare || a.report.forGateways && c.Saving.Bytes > 0)
 		if !a.isWorthwhile(c.Saving) && !shrinksGateways {
 			continue
 		}
@@ -104,6 +100,10 @@ func (a *advisor) measureNote(c *candidate) (*audit.Computation, error) {
 	c.scopes = capacity.ScopeSizesOf(changed.Audit)
 	c.Saving = a.saving(sizesOf(a.current.Audit).inAll(a.views).add(sizesOf(changed.Audit).inAll(a.views), -1))
 	c.Saving.PushBytesPerSecond = a.prices.saving(changed)
+	if c.Kind == GatewayClusterFilter {
+		gateways := sizesOf(a.current.Audit).of(a.routers()).bytes()
+		c.GatewayBytes = result.Growth{Base: gateways, Head: gateways - c.Saving.Bytes}
+	}
 	return changed, nil
 }
 

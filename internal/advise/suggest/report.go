@@ -64,6 +64,7 @@ type Report struct {
 
 	warningKinds              map[string]WarningKind
 	forGateways, onlyGateways bool // see IsForGateways and HasOnlyGateways
+	unsafeFilterBytes         result.Growth
 	hasDeclined               bool
 	hasUnverified             bool
 	unseen                    []string // see UnseenNamespaces

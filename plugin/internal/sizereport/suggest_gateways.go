@@ -3,6 +3,7 @@ package sizereport
 import (
 	"fmt"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/advise/suggest"
 	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 )
@@ -12,22 +13,29 @@ func gatewayVerdict(r *suggest.Report) string {
 	note, skipped := r.GatewayFilter()
 	switch {
 	case note != nil:
-		size := note.GatewayBytes
-		return fmt.Sprintf("The gateway cluster filter would cut the configuration of all gateways by %s (%s to %s).",
-			percent(-size.Delta(), size.Base), textui.Bytes(size.Base), textui.Bytes(size.Head))
+		return "The gateway cluster filter would cut the configuration of all gateways by " + gatewayCutText(note.GatewayBytes) + "."
 	case skipped != nil:
-		return unsafeFilterText(skipped)
+		return unsafeFilterText(r, skipped)
 	}
 	return "No changes to propose: the gateway cluster filter is already on, or would save nothing."
 }
 
-func unsafeFilterText(skipped *suggest.Skipped) string {
-	return "The gateway cluster filter (PILOT_FILTER_GATEWAY_CLUSTER_CONFIG) is not safe yet. " + skipped.Reason
+func gatewayCutText(size result.Growth) string {
+	return fmt.Sprintf("%s (%s to %s)", percent(-size.Delta(), size.Base), textui.Bytes(size.Base), textui.Bytes(size.Head))
+}
+
+func unsafeFilterText(r *suggest.Report, skipped *suggest.Skipped) string {
+	text := "The gateway cluster filter (PILOT_FILTER_GATEWAY_CLUSTER_CONFIG) is not safe yet. " + skipped.Reason
+	if size := r.UnsafeFilterBytes(); size.Delta() < 0 {
+		text += " The filter would cut the configuration of all gateways by up to " + gatewayCutText(size) +
+			". After the fix, run this command again to verify the filter."
+	}
+	return text
 }
 
 // printUnsafeFilter explains the missing row of the ranking, unless the headline or the list of skipped proposals does.
 func (r *suggestPage) printUnsafeFilter(p *textui.Printer) {
 	if _, skipped := r.GatewayFilter(); skipped != nil && !r.HasOnlyGateways() && !r.listsRemarks() {
-		p.Text(unsafeFilterText(skipped))
+		p.Text(unsafeFilterText(r.Report, skipped))
 	}
 }
