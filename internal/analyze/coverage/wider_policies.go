@@ -30,7 +30,7 @@ var unknownPodCodes = []result.GapCode{
 // The gap keeps its code and facts, on which acceptance files depend.
 func (c *Comparison) relaxWiderPolicies() {
 	settingsAlter := placeholder.SettingsAlter(c.Base.Mesh, c.Head.Mesh)
-	var gaps []result.Gap
+	gaps := c.Diff.Gaps[:0:0] // an empty list must not become null in JSON
 	isReported := map[result.Ref]bool{}
 	for _, gap := range c.Diff.Gaps {
 		isCandidate := slices.Contains(unknownPodCodes, gap.Code)
