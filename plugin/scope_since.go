@@ -56,6 +56,7 @@ func (o *scopeOptions) reportGrowth(ctx context.Context, g *global) error {
 	if err != nil {
 		return err
 	}
+	o.input.Istiod.DefaultVersion = earlier.Snapshot.Overrides.DefaultVersion // a newer assumption is no growth
 	current, err := o.input.mesh(ctx, g)
 	if err != nil {
 		return err

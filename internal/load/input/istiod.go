@@ -17,11 +17,14 @@ type Istiod struct {
 	MeshSettings []string // PATH=VALUE
 	Env          []string
 	KeySetBytes  int // length to assume of each key set that istiod fetches
+	// DefaultVersion replaces snapshot.DefaultVersion, for manifests that are compared with an earlier snapshot.
+	DefaultVersion string
 }
 
 // Overrides reads the mesh config.
 func (i *Istiod) Overrides() (snapshot.Overrides, error) {
 	o := snapshot.Overrides{IstioVersion: i.Version, Revision: i.Revision, KeySetBytes: i.KeySetBytes, MeshSettings: i.MeshSettings}
+	o.DefaultVersion = i.DefaultVersion
 	for _, kv := range i.Env {
 		name, value, _ := strings.Cut(kv, "=")
 		if o.Env == nil {
