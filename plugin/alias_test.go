@@ -24,7 +24,7 @@ func TestFailureOfAnAliasNamesItsTarget(t *testing.T) {
 		{name: "not imported", base: ledger, head: ledger + sidecar(""), want: breaks, absent: noPort,
 			pattern: "The check passes with it.*" + alias},
 		{name: "alias not imported", base: ledger, head: ledger + sidecar(", "+target), want: breaks, absent: noPort,
-			pattern: "The check passes with it.*" + alias + ".*but not its alias"},
+			pattern: "but not its alias.*The check passes with it.*" + alias},
 		{name: "not exported", base: ledger, head: hidden, want: breaks, absent: noPort, pattern: "exportTo"},
 	})
 }

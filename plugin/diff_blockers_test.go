@@ -60,6 +60,7 @@ func TestNextStepNamesTheBlocker(t *testing.T) {
 			expectText(t, failedReport(t, c.before, c.after), `Next: `+c.want, `!Correct or revert`)
 		})
 	}
+	expectText(t, failedReport(t, worker+both, workerKinds["Deployment"]("")+onlyWeb), `\(used by shop/worker until this change\)`)
 }
 
 func TestDenialOnASharedGateway(t *testing.T) {

@@ -65,7 +65,7 @@ func TestAcceptedUnknownOutcomeCoversOneEdit(t *testing.T) {
 	commitAll(t, storefront, head)
 	const diff = "diff --base HEAD^ --fail-on lost --accepted accepted"
 	expectReport(t, diff+" --accept Reviewed", passes, "reviewed.yaml")
-	expectReport(t, diff, passes, "^ACCEPTED[^W]*Accepted changes") // without a warning
+	expectReport(t, diff, passes, `^ACCEPTED[^W]*Accepted\. Reason: Reviewed`) // without a warning
 	head.edited(t, "route.yaml", "10s", "20s").write(t, ".")
 	expectReport(t, diff, passes, "ACCEPTED")
 	head.edited(t, "lua.yaml", "if h", "if not h").write(t, ".")

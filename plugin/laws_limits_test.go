@@ -137,8 +137,9 @@ func TestNewEgressRouteThroughUnknownGateway(t *testing.T) {
 		{name: "second Gateway", head: unknown, pattern: quiet, absent: rule},
 		{name: "no workloads", head: unknown, part: noWorkloads, pattern: quiet, absent: rule},
 		{name: "two VirtualServices", head: split, pattern: quiet, absent: rule},
-		{name: "mistyped", head: through("infra/outbond"), want: breaks, pattern: "MA1027"},
-		{name: "no namespace", head: through("outbound"), want: breaks, pattern: "MA1027"},
+		{name: "mistyped", head: through("infra/outbond"), want: breaks, pattern: "MA1027", flags: []string{"--all"}},
+		{name: "typo is named", head: through("infra/outbond"), want: breaks, pattern: `outbond not found.*Did you mean infra/outbound\?`},
+		{name: "no namespace", head: through("outbound"), want: breaks, pattern: "MA1027", flags: []string{"--all"}},
 		{name: "not exported", head: replacedOnce(t, unknown, "gateways: [mesh, ", "exportTo: [.], gateways: [mesh, "), want: breaks},
 		{
 			name: "entry not exported", head: replacedOnce(t, unknown, "resolution: DNS", "resolution: DNS, exportTo: [.]"),
@@ -178,7 +179,8 @@ func TestForgottenGatewaysWithObservedClient(t *testing.T) {
 }
 
 func TestEgressGatewayChanges(t *testing.T) {
-	const warning = `^WARNING: requests to api.bank.example will bypass the egress gateway\.[^:]*Cause: VirtualService shop/bank removed`
+	const warning = `^WARNING: requests to api.bank.example will bypass the egress gateway \(base\.yaml\)\.[^:]*` +
+		`Cause: VirtualService shop/bank removed`
 	broken := replacedOnce(t, egressFeature, "maps.example, api.bank.example", "maps.example")
 	direct := egressEntry + egressGateway
 	elsewhere := strings.ReplaceAll(replacedOnce(t, egressFeature, egressGateway, ""), "edge/outbound", "infra/outbound")

@@ -110,7 +110,7 @@ func (c *comment) paragraph(text string) string {
 	if words := strings.Fields(text); len(words) > c.limits.words {
 		text = strings.Join(words[:c.limits.words], " ") + "…"
 	}
-	return plainSentences(text)
+	return strings.Join(mapped(strings.Split(text, " "), plain), " ") // plain shortens only a very long word
 }
 
 // findings writes the problems, the patch and the notes.

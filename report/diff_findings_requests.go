@@ -97,7 +97,8 @@ func (v *diffView) requestProblem(label, text string) *changeFinding {
 	rows := v.changedAccess(calls)
 	isSimpleLoss := len(rows) == 0 || len(rows) == 1 && rows[0].Change == result.AccessLost
 	needsMoreThanPath := len(rows) == 0 && (len(first.Call.Headers) > 0 || first.Call.Client != "" || first.SeenRequest)
-	hidesPath := len(rows) == 0 && !isPlainRequest(first) && !strings.Contains(f.subjects[0], "/")
+	namesPath := strings.Contains(f.subjects[0], "/") && strings.Contains(text, f.subjects[0])
+	hidesPath := len(rows) == 0 && !isPlainRequest(first) && !namesPath
 	f.hasExamples = len(f.subjects) > 1 || !isSimpleLoss || needsMoreThanPath || hidesPath
 	f.evidence = v.evidenceOf(calls)
 	for _, row := range rows {
@@ -153,7 +154,7 @@ func (v *diffView) editsText(ids []string, conjunction string) string {
 	return strings.Join(texts, conjunction)
 }
 
-// decidingNotes name the resources that make a request fail. Without any, a new lint finding on the cause can explain it.
+// decidingNotes name the resources that make a request fail. A new lint finding on the cause can explain it too.
 func (v *diffView) decidingNotes(f *changeFinding, c *result.CallChange) (notes []textui.Note) {
 	if hasDetail(c) {
 		notes = append(notes, textui.Note{Label: detailLabel, Text: v.decidingText(c, c.Why[0])})
@@ -162,16 +163,30 @@ func (v *diffView) decidingNotes(f *changeFinding, c *result.CallChange) (notes 
 		}
 		notes = append(notes, otherRootCauses(&item{v.ranked})...)
 	}
-	for i := range v.Findings.New {
-		lint := &v.Findings.New[i]
-		if !hasDetail(c) && len(notes) == 0 && predictsFailure(*lint) && v.isCause(lint.Object, c) {
-			notes = append(notes, textui.Note{Label: detailLabel, Text: lint.Message + " (" + lint.Rule + ")"})
-		}
+	if text := v.lintExplanation(c); text != "" {
+		notes = slices.Insert(notes, 0, textui.Note{Label: detailLabel, Text: text})
 	}
 	if c.SecondFault != "" {
 		notes = append(notes, secondFaultNote(c))
 	}
 	return slices.DeleteFunc(notes, func(n textui.Note) bool { return n.Text == "" })
+}
+
+// lintExplanation returns a new lint finding on the cause, if nothing else explains the failure or knows the correction.
+func (v *diffView) lintExplanation(c *result.CallChange) string {
+	lacksStep := len(v.Repair) == 0 && missingEntryStep(c) == ""
+	for i := range v.Findings.New {
+		lint := &v.Findings.New[i]
+		text := lint.Message + " (" + lint.Rule + ")"
+		switch {
+		case !v.isCause(lint.Object, c):
+		case lacksStep && len(lint.Fix) > 0 && !isImport(lint.Fix[0]) && !isAboutRequest(lint, c):
+			return strings.TrimSuffix(text+". "+lint.Cause, ". ")
+		case !hasDetail(c) && predictsFailure(*lint):
+			return text
+		}
+	}
+	return ""
 }
 
 // decidingText omits the location if the cause or the repair has it. It is empty for a resource that the change removes.
@@ -311,6 +326,8 @@ func (v *diffView) targetWithClients(calls []*result.CallChange) string {
 	switch known := distinct(mapped(knownClientsOf(calls), func(k result.KnownClient) string { return k.Client })); {
 	case len(known) > 0:
 		clients = []string{"used by " + listText(known, namedClients)}
+	case hasNoKnownClient(calls) && len(formerClientsOf(calls)) > 0:
+		clients = []string{"used by " + listText(formerClientsOf(calls), namedClients) + " until this change"}
 	case hasNoKnownClient(calls):
 		clients = []string{"no known client"}
 	case len(inside) > 0:

@@ -83,7 +83,7 @@ func (v *diffView) newRouteNotes() (notes []*changeFinding) {
 	opening := func(calls []*result.CallChange) string {
 		switch clients := v.clientNames(calls); {
 		case calls[0].ToAssumedService:
-			return "Requests are now routed to a Service that the input lacks, for "
+			return "Requests are now routed to assumed Services, which the input lacks, for "
 		case isAnsweredByProxy(&calls[0].After):
 			return "Requests from " + clients + " now get a redirect or direct response for "
 		case calls[0].Fate == result.CallElsewhere:
