@@ -106,7 +106,7 @@ func forEachPushRecording(t *testing.T, test func(t *testing.T, want pushRecordi
 			}
 			change, _, _ := strings.Cut(file, "@")
 			base := filepath.Join(filepath.Dir(file), "base.yaml")
-			test(t, want, base, pushHead(t, change+".yaml"), "--istio-version="+recordedRelease(want.IstioVersion))
+			test(t, want, base, pushHead(t, change+".yaml"), "--istio-version="+meshtest.RecordedRelease(want.IstioVersion))
 		})
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
 // TestOracleClusters compares multicluster predictions with istiod's recorded output (conformance/record-clusters.sh).
@@ -25,7 +26,7 @@ func TestOracleClusters(t *testing.T) {
 				t.Fatal(err)
 			}
 			local, flags := unpackClusters(t, mesh)
-			have := scopeJSON(t, local, append(flags, "--istio-version", recordedRelease(want.IstioVersion))...)
+			have := scopeJSON(t, local, append(flags, "--istio-version", meshtest.RecordedRelease(want.IstioVersion))...)
 			for i := range have.Proxies {
 				p := &have.Proxies[i]
 				if group := have.GroupByID(p.Group); group.Cluster != p.Cluster {

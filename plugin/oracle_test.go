@@ -96,21 +96,13 @@ func TestRegressions(t *testing.T) {
 	}
 }
 
-// recordedRelease returns the release behind a recording. The judge of a minor version is built from its first release.
-func recordedRelease(version string) string {
-	if strings.Count(version, ".") == 1 {
-		return version + ".0"
-	}
-	return version
-}
-
 func compareRecording(t *testing.T, answer []byte, mesh string) recording {
 	t.Helper()
 	var want recording
 	if err := json.Unmarshal(answer, &want); err != nil {
 		t.Fatal(err)
 	}
-	have := scopeJSON(t, mesh, "--istio-version", recordedRelease(want.IstioVersion))
+	have := scopeJSON(t, mesh, "--istio-version", meshtest.RecordedRelease(want.IstioVersion))
 	want.compare(t, have)
 	allAttributed(t, have)
 	return want

@@ -66,6 +66,9 @@ func TestSuggestOnRandomMeshes(t *testing.T) {
 			}
 			applied[c.Kind]++
 			saved := d.Base.Mesh.Totals.Bytes - d.Head.Mesh.Totals.Bytes
+			if c.Kind == suggest.PeerMetadataDiscovery {
+				saved += renamingBytes(t, base, args[len(args)-1])
+			}
 			if saved != c.Saving.Bytes || saved > r.Ranking[max(i-1, 0)].Saving.Bytes {
 				t.Errorf("seed %d: %s saves %d bytes; ranking: %+v", seed, c.Name, saved, r.Ranking)
 			}
@@ -98,4 +101,21 @@ func followStep(t *testing.T, mesh string, note suggest.Note) []string {
 		return []string{"--set-env", flag, "--base-set-env", strings.Replace(flag, "true", "false", 1)}
 	}
 	return []string{"--head", savedAs(t, "head.yaml", []byte(strings.Replace(mesh, old, old+added, 1)))}
+}
+
+// renamingBytes returns the growth of the workload records if a mesh setting renames pods, because the hash in a name varies in length.
+// A record has the name twice. Without peer metadata discovery, only waypoints and ztunnels receive it.
+func renamingBytes(t *testing.T, base, head string) int64 {
+	t.Helper()
+	var characters, receivers int
+	for _, p := range scopeJSON(t, base).Proxies {
+		characters -= len(p.Name)
+	}
+	for _, p := range scopeJSON(t, head).Proxies {
+		characters += len(p.Name)
+		if p.Kind == result.Waypoint || p.Kind == result.Ztunnel {
+			receivers++
+		}
+	}
+	return int64(2 * characters * receivers)
 }

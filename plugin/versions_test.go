@@ -11,6 +11,7 @@ import (
 	"github.com/rogpeppe/go-internal/txtar"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
 // TestVersions: what changes with a version of Istio, one small mesh for each
@@ -56,7 +57,7 @@ func checkChange(t *testing.T, versions []string, expected, mesh string) {
 	checked := 0
 	for i, version := range versions {
 		// The sizes were recorded without ambient mode, which mesh-audit would assume for a pod that ztunnel captures.
-		a := scopeJSON(t, path, "--istio-version", recordedRelease(version), "--set-env", "PILOT_ENABLE_AMBIENT=false")
+		a := scopeJSON(t, path, "--istio-version", meshtest.RecordedRelease(version), "--set-env", "PILOT_ENABLE_AMBIENT=false")
 		for line := range strings.Lines(expected) {
 			words := strings.Fields(line)
 			if words[0] != "#" {
@@ -117,7 +118,7 @@ func TestVersionChains(t *testing.T) {
 			t.Fatal(err)
 		}
 		for version, there := range c.there {
-			all := resourcesOf(t, scopeJSON(t, path, "--istio-version", recordedRelease(version)), "a/web-0")
+			all := resourcesOf(t, scopeJSON(t, path, "--istio-version", meshtest.RecordedRelease(version)), "a/web-0")
 			i := slices.IndexFunc(all.LDS, func(r *result.Resource) bool { return r.Name == c.listener })
 			found := slices.ContainsFunc(all.LDS[i].Parts, func(p result.Part) bool { return strings.Contains(*p.Match, c.chain) })
 			if found != there {

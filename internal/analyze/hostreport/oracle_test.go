@@ -183,7 +183,7 @@ func TestAnswersEqualIstiods(t *testing.T) {
 			want.Proxies = slices.DeleteFunc(want.Proxies, func(p recordedProxy) bool {
 				return slices.Contains(want.Unstable, struct{ Namespace, Proxy string }{p.Namespace, p.Name})
 			})
-			computed := predict(t, string(unzip(t, name+".yaml.gz")), want.IstioVersion)
+			computed := predict(t, string(unzip(t, name+".yaml.gz")), meshtest.RecordedRelease(want.IstioVersion))
 			want.unused = want.unusedVirtualHosts(computed.Mesh())
 			reporter := hostreport.New(computed)
 			for _, spelling := range hostsOf(computed.Mesh()) {

@@ -41,7 +41,7 @@ func TestProvenanceOfFormat14(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	complete.Apply(files, complete.Options{})
+	complete.Apply(files, complete.Options{Overrides: stored.Snapshot.Overrides}) // with the default Istio version of that release
 	current := files.Snapshot()
 
 	stock := snapshot.Key{Kind: "Rollout", Namespace: "shop", Name: "stock"}
