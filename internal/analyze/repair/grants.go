@@ -128,9 +128,10 @@ func clientGrants(source fields, namespace string) (grants []Grant) {
 		for _, item := range listAt(source, key) {
 			text := fmt.Sprint(item)
 			client := authz.Client{Namespace: text}
-			if key == "principals" {
+			switch key {
+			case "principals":
 				client = authz.Parse(nil, text)
-			} else if key == "serviceAccounts" {
+			case "serviceAccounts":
 				client = authz.ParseAccount(nil, text, namespace)
 			}
 			subject := Subject{Namespace: client.Namespace, Name: client.Account}

@@ -161,7 +161,8 @@ func TestZtunnelAuthorization(t *testing.T) {
 		{"ALLOW", "from: [{source: {namespaces: [shop]}}], to: [{operation: {ports: ['8080']}}]", true, false},
 		{"ALLOW", "to: [{operation: {methods: [GET]}}]", false, false},
 		{"DENY", "to: [{operation: {methods: [POST], ports: ['8080']}}]", false, false},
-		{"DENY", "from: [{source: {namespaces: [shop]}}], to: [{operation: {methods: [GET]}}]", true, true},
+		// From Istio 1.32.2, an operation with only HTTP fields matches every connection, so the source alone decides.
+		{"DENY", "from: [{source: {namespaces: [shop]}}], to: [{operation: {methods: [GET]}}]", false, true},
 	} {
 		snap := meshtest.Load(t, ambientShop+object("AuthorizationPolicy", "shop/all", "action: "+c.action, "rules: [{"+c.rule+"}]"))[0]
 		web, _ := observe(t, snap, webToCart)
