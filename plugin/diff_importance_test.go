@@ -280,7 +280,8 @@ func TestWholeHostAndDenialComeFirst(t *testing.T) {
 		`^BREAKING: requests to www\.example .*requests to ads\.example/old \(via a gateway\) and archive\.billing`)
 	denial := storeEdit{"AuthorizationPolicy edge/lock", "action: DENY, rules: [{to: [{operation: {hosts: ['www.example*']}}]}]"}
 	expectText(t, storeText(t, base, base.with(publicShare, denial)), `^BREAKING: [^:]*\(403\)\. .*BREAKING: [^:]*503`)
-	expectText(t, storeText(t, base, base.with(publicOutage, storeEdits[len(storeEdits)-1])), `^BREAKING: requests to www\.example .*404.*BREAKING: [^:]*403`)
+	expectText(t, storeText(t, base, base.with(publicOutage, storeEdits[len(storeEdits)-1])),
+		`^BREAKING: requests to www\.example .*404.*BREAKING: [^:]*403`)
 }
 
 // The policy and the filter change the same filter chains, and so does the loss of the trace collector.

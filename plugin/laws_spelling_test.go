@@ -32,7 +32,8 @@ func spelledChange(seed uint64, s spelling) (base, head string) {
 	policy := func() string {
 		source := fmt.Sprintf("%s: [%s/ns/shop/sa/%s]", pick("principals", "principals", "notPrincipals"), s.trustDomain, pick("web", "batch"))
 		return meshtest.Object("AuthorizationPolicy", "shop/api", "selector: {matchLabels: {app: api}}",
-			"action: "+pick("ALLOW", "ALLOW", "DENY"), "rules: [{from: [{source: {"+source+"}}]"+pick("", ", to: [{operation: {paths: [/metrics]}}]")+"}]")
+			"action: "+pick("ALLOW", "ALLOW", "DENY"),
+			"rules: [{from: [{source: {"+source+"}}]"+pick("", ", to: [{operation: {paths: [/metrics]}}]")+"}]")
 	}
 	parts := []func() string{policy, func() string { return client("web") }, func() string { return client("batch") }}
 	var texts []string

@@ -92,7 +92,7 @@ func (v *diffView) requestProblem(label, text string) *changeFinding {
 	default:
 		f.causes = []string{v.editsText(ids, " and ")}
 	}
-	f.details = v.decidingNotes(f, first)
+	f.details = v.decidingNotes(first)
 	f.identity = fmt.Sprint(distinct(mapped(calls, func(c *result.CallChange) string { return string(c.After.Reason) })))
 	rows := v.changedAccess(calls)
 	isSimpleLoss := len(rows) == 0 || len(rows) == 1 && rows[0].Change == result.AccessLost
@@ -155,7 +155,7 @@ func (v *diffView) editsText(ids []string, conjunction string) string {
 }
 
 // decidingNotes name the resources that make a request fail. A new lint finding on the cause can explain it too.
-func (v *diffView) decidingNotes(f *changeFinding, c *result.CallChange) (notes []textui.Note) {
+func (v *diffView) decidingNotes(c *result.CallChange) (notes []textui.Note) {
 	if hasDetail(c) {
 		notes = append(notes, textui.Note{Label: detailLabel, Text: v.decidingText(c, c.Why[0])})
 		if i := slices.IndexFunc(c.Why, isRootCause); i > 0 {

@@ -258,6 +258,7 @@ func (x *objectExplainer) whyNoRoutes(p *mesh.Proxy, g *result.Group) *result.Ca
 			&result.Cause{Text: "no server of the proxy's Gateways has one of its hosts, and a protocol that its routes support"})
 	case mesh.WaypointProxy:
 		return cmp.Or(x.winningRoute(host, g), &result.Cause{Text: "a waypoint receives only the routes of the services that use it"})
+	case mesh.SidecarProxy, mesh.ZtunnelProxy:
 	}
 	s := x.scopeOf(p)
 	if !slices.ContainsFunc(s.Egress, func(l *scope.EgressListener) bool { return slices.Contains(l.VirtualServices, vs) }) {

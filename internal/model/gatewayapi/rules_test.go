@@ -65,7 +65,8 @@ func TestRules(t *testing.T) {
 			func(in *gatewayapi.Input) {
 				in.CRDs = map[string]snapshot.CRD{"HTTPRoute": {Release: "v1.7.0", Channel: "standard", Served: []string{"v1"}}}
 			}, []string{listener, merged + " web.shop.svc.cluster.local"}},
-		{"GWA-22 listener filters", []string{strings.Replace(gatewayOfShop, "port: 80", "port: 80, filters: {requests: [{type: ExternalAuth}]}", 1)},
+		{"GWA-22 listener filters", []string{strings.Replace(gatewayOfShop, "port: 80",
+			"port: 80, filters: {requests: [{type: ExternalAuth}]}", 1)},
 			nil, []string{listener, "idle GWA-22 shop/gw spec.listeners[0].filters"}},
 		{"GWA-15 of a route a tag is not enough", []string{gatewayOfShop, route("a", "{}") + " istio.io/rev=stable"}, nil, []string{listener}},
 		{"GWA-15 its own revision is", []string{gatewayOfShop, route("a", "{}") + " istio.io/rev=blue"}, nil, []string{listener, merged + " 500"}},
