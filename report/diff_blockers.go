@@ -58,7 +58,8 @@ func (v *diffView) blockerFix(calls []*result.CallChange) string {
 		}
 		steps = append(steps, missingEntryStep(c))
 	}
-	if steps = distinct(steps); len(steps) == 0 || len(steps) > namedHosts {
+	steps = distinct(steps)
+	if len(steps) == 0 || len(steps) > namedHosts {
 		return ""
 	}
 	return joinSentences(steps...) + " Otherwise, revert " + v.causesText(calls) + "."
