@@ -22,7 +22,7 @@ func (o Options) addEarlyFailures(ctx context.Context, read *input.Pair, d *resu
 	o.skipsLint = true
 	o.hidesOrder = true
 	addresses := sync.OnceValue(func() jobAddresses { return addressesOfJobs(read) })
-	for _, job := range read.EarlyJobs {
+	for _, job := range o.affectedEarlyJobs(read) {
 		phase, err := read.InHookPhase(ctx, render.HookPhase{Running: job.Pattern, Finished: read.HookJobs, IsEarly: true})
 		if err != nil {
 			return err

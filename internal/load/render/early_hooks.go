@@ -16,7 +16,19 @@ type EarlyJob struct {
 	Pattern      string // see IsHookJob
 	IsFirst      bool   // the release had no such Job
 	IsNewRelease bool
+	// Pending has the resources of the release that differ from the head's while the Job runs.
+	Pending map[source.ID]PendingEdit
 }
+
+// PendingEdit is what a release does to a resource after its early Jobs.
+type PendingEdit int
+
+// The pending edits.
+const (
+	EditsMetadata PendingEdit = iota
+	EditsOrDeletes
+	Adds // another release can have had the resource
+)
 
 func (s *step) isEarlyHook(doc source.Document) bool {
 	h := s.hookOf(&doc)
@@ -64,7 +76,36 @@ func (s *step) earlyJobs() (jobs []EarlyJob) {
 	if !editsHook || !editsRouting {
 		return nil
 	}
+	pending := s.pendingResources()
+	for i := range jobs {
+		jobs[i].Pending = pending
+	}
 	return jobs
+}
+
+// pendingResources returns EarlyJob.Pending.
+func (s *step) pendingResources() map[source.ID]PendingEdit {
+	versions := map[source.ID][2]source.Document{}
+	for side, docs := range [][]source.Document{s.beforeApply(), s.docs} {
+		for _, doc := range docs {
+			pair := versions[doc.ID]
+			pair[side] = doc
+			versions[doc.ID] = pair
+		}
+	}
+	pending := map[source.ID]PendingEdit{}
+	for id, pair := range versions {
+		switch before, after := pair[0], pair[1]; {
+		case bytes.Equal(before.Text, after.Text):
+		case before.Text == nil:
+			pending[id] = Adds
+		case after.Text != nil && hasSameContent(before, after):
+			pending[id] = EditsMetadata
+		default:
+			pending[id] = EditsOrDeletes
+		}
+	}
+	return pending
 }
 
 // isOnlyAdopted reports a release that the change adds to the input without editing its files. It is probably installed already.

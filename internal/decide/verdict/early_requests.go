@@ -1,0 +1,161 @@
+package verdict
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
+	"github.com/mesh-audit/mesh-audit/internal/load/input"
+	"github.com/mesh-audit/mesh-audit/internal/load/overlay"
+	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/resource/edits"
+	"github.com/mesh-audit/mesh-audit/internal/resource/livecluster"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
+)
+
+// affectedEarlyJobs returns the early Jobs whose requests might fail only because their release is not applied yet.
+// It derives each Job's mesh from the head, and inspects only the Job's own requests, which costs much less than a comparison.
+func (o Options) affectedEarlyJobs(read *input.Pair) []render.EarlyJob {
+	if len(read.EarlyJobs) == 0 || !read.HasSnapshots() || edits.NoShortcuts {
+		return read.EarlyJobs
+	}
+	if len(read.HookJobs)+len(read.Head.Snapshot.Remotes) > 0 { // the head lacks transient hooks, and Take edits one cluster
+		return read.EarlyJobs
+	}
+	base, head := overlay.AssumeReady(read.Base.Snapshot, read.Head.Snapshot)
+	d := deployment{base: o.endOf(base), head: o.endOf(head)}
+	return slices.DeleteFunc(slices.Clone(read.EarlyJobs), d.spares)
+}
+
+// deployment has the meshes at both of its ends.
+type deployment struct{ base, head deploymentEnd }
+
+type deploymentEnd struct {
+	*snapshot.Snapshot
+	dependencies *dependency.Index
+}
+
+func (o Options) endOf(snap *snapshot.Snapshot) deploymentEnd {
+	return deploymentEnd{Snapshot: snap, dependencies: dependency.New(mesh.New(snap), o.Traffic)}
+}
+
+// spares reports whether a Job has no failure that the comparison of the base and the head lacks.
+func (d deployment) spares(job render.EarlyJob) bool {
+	pending, isComplete := d.pendingKeys(job)
+	if !isComplete {
+		return false
+	}
+	// Each Job needs new networks, because a scope's listeners have the tracing tags of the first proxy that asks for them.
+	n := jobNetworks{
+		base:  dataplane.New(d.base.dependencies.Mesh()),
+		phase: dataplane.New(mesh.New(overlay.Take(d.head.Snapshot, d.base.Snapshot, pending))),
+		head:  dataplane.New(d.head.dependencies.Mesh()),
+	}
+	hasPod := false
+	for _, pod := range n.phase.Pods() {
+		client := dependency.ClientOf(pod.Pod)
+		if !render.IsHookJob(job.Pattern, client.Name) {
+			continue
+		}
+		hasPod = true
+		if !d.sparesClient(n, client) {
+			return false
+		}
+	}
+	return hasPod
+}
+
+// pendingKeys returns the objects that a Job's mesh takes from the base. It reports whether nothing else that is pending can matter.
+func (d deployment) pendingKeys(job render.EarlyJob) (keys map[snapshot.Key]bool, isComplete bool) {
+	keys = map[snapshot.Key]bool{}
+	isObject := func(key snapshot.Key) bool { return d.base.Has(key) || d.head.Has(key) }
+	for id, edit := range job.Pending {
+		key := snapshot.Key{Kind: id.Kind + "." + id.Group, Namespace: id.Namespace, Name: id.Name}
+		if !isObject(key) { // only some kinds have their group
+			key.Kind = id.Kind
+		}
+		switch {
+		case edit == render.Adds && d.base.Has(key): // it moves, so the Job sees neither version
+			return nil, false
+		case isObject(key):
+			keys[key] = true
+		case id.Kind == "ConfigMap" && reflect.DeepEqual(d.base.addressesIn(key), d.head.addressesIn(key)):
+		case edit != render.EditsMetadata:
+			return nil, false
+		}
+	}
+	return keys, true
+}
+
+func (e deploymentEnd) addressesIn(configMap snapshot.Key) []snapshot.Address {
+	if config := livecluster.FindConfigMap(e.Snapshot, configMap.Namespace, configMap.Name); config != nil {
+		return config.Addresses
+	}
+	return nil
+}
+
+// jobNetworks are the data planes before a deployment, while a Job runs, and afterward.
+type jobNetworks struct{ base, phase, head *dataplane.Network }
+
+func (d deployment) sparesClient(n jobNetworks, client dependency.Client) bool {
+	earlier, current := d.base.dependencies.OfApplication(client), d.head.dependencies.OfApplication(client)
+	for _, r := range slices.Concat(earlier, current) {
+		isNew := !slices.ContainsFunc(earlier, func(old dependency.Record) bool { return old.NamedAddress() == r.NamedAddress() })
+		if isNew && r.Kind == dependency.ConfigMap { // another reader can hide its failure in the head
+			return false
+		}
+		for _, request := range d.requestsFor(r) {
+			paths := pathsOf(n.phase, client, request)
+			isAsInHead := paths == pathsOf(n.head, client, request)
+			isSpared := isAsInHead || !isNew && paths == pathsOf(n.base, client, request)
+			if paths == "" || !isSpared {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// requestsFor returns a request for each name, port and scheme with which a record can be evidence of a failure.
+func (d deployment) requestsFor(r dependency.Record) (requests []dataplane.Request) {
+	ports := append(slices.Clone(r.NamedAddress().PossiblePorts()), 0)
+	for _, view := range slices.Concat(d.base.dependencies.Views(), d.head.dependencies.Views()) {
+		for _, svc := range view.ServicesByHost(r.Host) {
+			for _, port := range svc.Ports {
+				ports = append(ports, port.Number)
+			}
+		}
+	}
+	slices.Sort(ports)
+	for _, port := range slices.Compact(ports)[1:] {
+		for _, host := range slices.Compact([]string{r.Name, r.Host}) {
+			for _, scheme := range []dataplane.Scheme{dataplane.HTTP, dataplane.GRPC, dataplane.TLS, dataplane.TCP} {
+				requests = append(requests, dataplane.Request{Scheme: scheme, Host: host, Port: port, Callout: r.Callout})
+			}
+		}
+	}
+	return requests
+}
+
+// pathsOf returns a text that is equal in two meshes if a workload's requests to a host and port have the same outcomes.
+// It is empty if they cannot be inspected.
+func pathsOf(n *dataplane.Network, client dependency.Client, request dataplane.Request) string {
+	i := slices.IndexFunc(n.Pods(), func(pod *dataplane.Pod) bool { return dependency.ClientOf(pod.Pod) == client })
+	if i < 0 {
+		return ""
+	}
+	pod := n.Pods()[i]
+	request.Source = pod.Source()
+	fingerprint, err := n.Fingerprint(request)
+	if err != nil {
+		return ""
+	}
+	var matches []bool
+	for _, condition := range fingerprint.Conditions {
+		matches = append(matches, condition.Matches(pod))
+	}
+	return fmt.Sprint(fingerprint.Digest, matches)
+}

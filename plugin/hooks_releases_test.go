@@ -1,0 +1,87 @@
+package plugin_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"k8s.io/cli-runtime/pkg/genericiooptions"
+
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+	"github.com/mesh-audit/mesh-audit/plugin"
+)
+
+// withReleases adds a chart and a release for each pair of a name and its manifests.
+func (r repository) withReleases(manifests map[string]string) repository {
+	var releases []string
+	for name, text := range manifests {
+		r = r.with(repository{name + "/Chart.yaml": "{apiVersion: v2, name: " + name + ", version: 1.0.0}", name + "/templates/all.yaml": text})
+		releases = append(releases, "{name: "+name+", namespace: shop, chart: ./"+name+"}")
+	}
+	slices.Sort(releases)
+	return r.with(repository{settingsFile: "environments: {prod: {filename: [mesh.yaml], releases: [" + strings.Join(releases, ", ") + "]}}"})
+}
+
+// In each case, the change gives the Job a new image. Helm runs it while its own release still has the earlier resources,
+// and other releases can already have the new ones.
+func TestEarlyJobAmongReleases(t *testing.T) {
+	job := earlyJob("migrate", "pre-upgrade", envOf("DB_URL=http://db"))
+	reader := earlyJob("migrate", "pre-upgrade", readsShopSettings)
+	updated := func(manifest string) string { return strings.Replace(manifest, "image: app", "image: 'app:2'", 1) }
+	policy := func(name, rules string) string {
+		return meshtest.Object("AuthorizationPolicy", "shop/"+name, "selector: {matchLabels: {app: db}}, rules: ["+rules+"]")
+	}
+	route := func(host, fields string) string {
+		return meshtest.Object("VirtualService", "shop/"+host, "hosts: ["+host+"], http: [{route: [{destination: {host: "+host+fields+"}]")
+	}
+	subset := meshtest.Object("DestinationRule", "shop/db", "host: db, subsets: [{name: all, labels: {app: db}}]")
+	closed, open, pay := policy("closed", ""), policy("open", "{}"), appWithService("shop/pay")
+	plain, slow, toSubset := "}}]", "}}], timeout: 9s", ", subset: all}}]"
+	for name, c := range map[string]struct {
+		pay, data [2]string // the releases before and after the change
+		status    int
+	}{
+		"another host's route":   {pay: [2]string{job + route("pay", plain), updated(job) + route("pay", slow)}},
+		"its own host's route":   {pay: [2]string{job + route("db", plain), updated(job) + route("db", slow)}},
+		"both releases edit it":  {pay: [2]string{job, updated(job) + subset}, data: [2]string{route("db", plain), route("db", slow)}},
+		"the subset comes later": {[2]string{job, updated(job) + subset}, [2]string{route("db", plain), route("db", toSubset)}, breaks},
+		"its policy moves in":    {[2]string{job, updated(job) + open}, [2]string{closed + open, closed}, breaks},
+		"its policy moves out":   {pay: [2]string{job + open, updated(job)}, data: [2]string{closed, closed + open}},
+		"its policy is replaced": {[2]string{job, updated(job) + policy("new", "{}")}, [2]string{closed + open, closed}, breaks},
+		"its address is replaced": {
+			[2]string{reader + shopSettings("DB_URL: 'http://old'"), updated(reader) + shopSettings("DB_URL: 'http://db'") + route("pay", slow)},
+			[2]string{appWithService("shop/old"), ""}, breaks,
+		},
+	} {
+		revision := func(side int) repository {
+			return closedRepository.withReleases(map[string]string{"pay": pay + c.pay[side], "data": appWithService("shop/cache") + c.data[side]})
+		}
+		expectPullRequest(t, name, c.status, revision(0), revision(1))
+	}
+}
+
+// BenchmarkEarlyJobs checks a new image and a route in each of 30 releases. Compare the two hooks.
+func BenchmarkEarlyJobs(b *testing.B) {
+	for _, event := range []string{"post-upgrade", "pre-upgrade"} {
+		revision := func(version int) repository {
+			manifests := map[string]string{}
+			for i := range 30 {
+				name := fmt.Sprint("app-", i)
+				job := earlyJob("migrate-"+name, event, envOf("DB_URL=http://db", fmt.Sprint("VERSION=", version)))
+				manifests[name] = appWithService("shop/"+name) + job + meshtest.Object("VirtualService", "shop/"+name,
+					fmt.Sprintf("hosts: [%s], http: [{route: [{destination: {host: %[1]s}}], timeout: %ds}]", name, version))
+			}
+			return closedRepository.withReleases(manifests)
+		}
+		b.Run(event, func(b *testing.B) {
+			commitAll(b, revision(1), revision(2))
+			for b.Loop() {
+				streams, _, stdout, stderr := genericiooptions.NewTestIOStreams()
+				if plugin.Main(b.Context(), []string{"diff", "--base", "HEAD^", "--fail-on", recommendedCheck}, streams) != passes {
+					b.Fatal(stdout, stderr)
+				}
+			}
+		})
+	}
+}
