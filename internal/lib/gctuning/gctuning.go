@@ -25,19 +25,19 @@ func NewBallast() (blocks [16][]byte) {
 	return blocks
 }
 
-// minMemoryLimit is the memory, in bytes, below which the garbage collector keeps its default pace.
-const minMemoryLimit = 2560 << 20
-
-// memoryBudget, in bytes, keeps the process below 5 GB for as long as the live heap leaves some room for garbage.
-const memoryBudget = 4500 << 20
+// memoryBudgets, in bytes, keep the process below 2 GB and below 4 GB. They include the ballast, but not the program's own pages.
+// Below the first, the garbage collector keeps its default pace.
+var memoryBudgets = []int64{1900 << 20, 3700 << 20}
 
 // memoryLimit returns the soft limit for a live heap, in bytes. By default, Go lets the heap double between collections,
-// which a CI runner cannot afford for a large mesh. A fixed limit would make the collector run constantly on a larger one.
+// which a CI runner cannot afford for a large mesh. A budget applies for as long as it leaves some room for garbage,
+// because the collector would otherwise run constantly.
 func memoryLimit(liveBytes int64) int64 {
-	limit := max(minMemoryLimit, liveBytes*8/5)
-	fitsBudget := liveBytes*6/5 <= memoryBudget
-	if fitsBudget {
-		return min(limit, memoryBudget)
+	limit := max(memoryBudgets[0], liveBytes*8/5)
+	for _, budget := range memoryBudgets {
+		if liveBytes*8/7 <= budget {
+			return min(limit, budget)
+		}
 	}
 	return limit
 }

@@ -42,10 +42,10 @@ func TestOverlappingLimitsEndWithTheLast(t *testing.T) {
 }
 
 func TestMemoryLimitLeavesRoomForGarbage(t *testing.T) {
-	const gib = 1 << 30
-	for live, want := range map[int64]int64{0: 2.5 * gib, gib: 2.5 * gib, 3 * gib: 4500 << 20, 5 * gib: 8 * gib, 50 * gib: 80 * gib} {
-		if got := memoryLimit(live); got != want {
-			t.Errorf("%d live bytes: got a limit of %d, want %d", live, got, want)
+	const mib = 1 << 20
+	for live, want := range map[int64]int64{0: 1900, 1500: 1900, 2000: 3200, 3000: 3700, 5000: 8000, 50000: 80000} {
+		if got := memoryLimit(live*mib) / mib; got != want {
+			t.Errorf("%d live MiB: got a limit of %d, want %d", live, got, want)
 		}
 	}
 }
