@@ -61,6 +61,35 @@ func TestEarlyJobAmongReleases(t *testing.T) {
 	}
 }
 
+// Helm applies a Namespace and Endpoints after the Job too.
+func TestEarlyJobPrecedesOtherKinds(t *testing.T) {
+	egress := func(peer string) string {
+		return meshtest.Object("NetworkPolicy", "shop/egress", "podSelector: {}, policyTypes: [Egress]",
+			"egress: [{ports: [{port: 53, protocol: UDP}, {port: 15012}]}, {to: ["+peer+"]}]")
+	}
+	release := func(version int, address, others, manifests string) repository {
+		job := earlyJob("migrate", "pre-upgrade", envOf(address, fmt.Sprint("VERSION=", version)))
+		route := meshtest.Object("VirtualService", "shop/pay",
+			fmt.Sprintf("hosts: [pay], http: [{route: [{destination: {host: pay}}], timeout: %ds}]", version))
+		mesh := repository{"mesh.yaml": closedRepository["mesh.yaml"] + others}
+		return mesh.withReleases(map[string]string{"pay": appWithService("shop/pay") + job + route + manifests})
+	}
+	database := func(version int, ip string) repository {
+		return release(version, "DB_URL=postgres://sql:5432/x", egress("{ipBlock: {cidr: "+ip+"/32}}"),
+			meshtest.Object("Service", "shop/sql", "ports: [{name: tcp, port: 5432}]")+
+				"---\n{apiVersion: v1, kind: Endpoints, metadata: {name: sql, namespace: shop}, "+
+				"subsets: [{addresses: [{ip: "+ip+"}], ports: [{name: tcp, port: 5432}]}]}\n")
+	}
+	expectPullRequest(t, "Endpoints", breaks, database(1, "172.20.2.3"), database(2, "172.20.9.9"))
+
+	labeled := func(version int, label string) repository {
+		others := appWithService("data/store") + egress("{namespaceSelector: {matchLabels: {tier: "+label+"}}}")
+		return release(version, "DB_URL=http://store.data", others,
+			"---\n{apiVersion: v1, kind: Namespace, metadata: {name: data, labels: {istio-injection: enabled, tier: "+label+"}}}\n")
+	}
+	expectPullRequest(t, "Namespace", breaks, labeled(1, "data"), labeled(2, "storage"))
+}
+
 // BenchmarkEarlyJobs checks a new image and a route in each of 30 releases. Compare the two hooks.
 func BenchmarkEarlyJobs(b *testing.B) {
 	for _, event := range []string{"post-upgrade", "pre-upgrade"} {

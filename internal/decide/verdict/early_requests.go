@@ -5,10 +5,13 @@ import (
 	"reflect"
 	"slices"
 
+	rbacv1 "k8s.io/api/rbac/v1"
+
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/load/input"
 	"github.com/mesh-audit/mesh-audit/internal/load/overlay"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
+	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/resource/edits"
 	"github.com/mesh-audit/mesh-audit/internal/resource/livecluster"
@@ -19,15 +22,15 @@ import (
 // affectedEarlyJobs returns the early Jobs whose requests might fail only because their release is not applied yet.
 // It derives each Job's mesh from the head, and inspects only the Job's own requests, which costs much less than a comparison.
 func (o Options) affectedEarlyJobs(read *input.Pair) []render.EarlyJob {
-	if len(read.EarlyJobs) == 0 || !read.HasSnapshots() || edits.NoShortcuts {
-		return read.EarlyJobs
-	}
-	if len(read.HookJobs)+len(read.Head.Snapshot.Remotes) > 0 { // the head lacks transient hooks, and Take edits one cluster
+	hasOneCluster := read.HasSnapshots() && len(read.Head.Snapshot.Remotes) == 0 // overlay.Take edits only one
+	if len(read.EarlyJobs) == 0 || !hasOneCluster || edits.NoShortcuts {
 		return read.EarlyJobs
 	}
 	base, head := overlay.AssumeReady(read.Base.Snapshot, read.Head.Snapshot)
 	d := deployment{base: o.endOf(base), head: o.endOf(head)}
-	return slices.DeleteFunc(slices.Clone(read.EarlyJobs), d.spares)
+	return slices.DeleteFunc(slices.Clone(read.EarlyJobs), func(job render.EarlyJob) bool {
+		return !slices.Contains(read.HookJobs, job.Pattern) && d.spares(job) // the head lacks the transient hooks of such a Job
+	})
 }
 
 // deployment has the meshes at both of its ends.
@@ -55,7 +58,7 @@ func (d deployment) spares(job render.EarlyJob) bool {
 		head:  dataplane.New(d.head.dependencies.Mesh()),
 	}
 	hasPod := false
-	for _, pod := range n.phase.Pods() {
+	for _, pod := range n.head.Pods() {
 		client := dependency.ClientOf(pod.Pod)
 		if !render.IsHookJob(job.Pattern, client.Name) {
 			continue
@@ -71,23 +74,37 @@ func (d deployment) spares(job render.EarlyJob) bool {
 // pendingKeys returns the objects that a Job's mesh takes from the base. It reports whether nothing else that is pending can matter.
 func (d deployment) pendingKeys(job render.EarlyJob) (keys map[snapshot.Key]bool, isComplete bool) {
 	keys = map[snapshot.Key]bool{}
-	isObject := func(key snapshot.Key) bool { return d.base.Has(key) || d.head.Has(key) }
 	for id, edit := range job.Pending {
-		key := snapshot.Key{Kind: id.Kind + "." + id.Group, Namespace: id.Namespace, Name: id.Name}
-		if !isObject(key) { // only some kinds have their group
-			key.Kind = id.Kind
-		}
+		key, isObject := d.keyOf(id)
 		switch {
 		case edit == render.Adds && d.base.Has(key): // it moves, so the Job sees neither version
 			return nil, false
-		case isObject(key):
+		case id.Kind == "Namespace": // it decides how the Job's own pod is injected
+			return nil, false
+		case isObject:
 			keys[key] = true
 		case id.Kind == "ConfigMap" && reflect.DeepEqual(d.base.addressesIn(key), d.head.addressesIn(key)):
+		case id.Kind == "ServiceAccount", id.Group == rbacv1.GroupName: // no request depends on them
 		case edit != render.EditsMetadata:
 			return nil, false
 		}
 	}
 	return keys, true
+}
+
+// keyOf returns the key of a rendered resource, and whether either snapshot has that object.
+// Only some keys have a group, and rendering also gives a namespace to a cluster-scoped resource.
+func (d deployment) keyOf(id source.ID) (key snapshot.Key, isObject bool) {
+	for _, key = range []snapshot.Key{
+		{Kind: id.Kind + "." + id.Group, Namespace: id.Namespace, Name: id.Name},
+		{Kind: id.Kind, Name: id.Name},
+		{Kind: id.Kind, Namespace: id.Namespace, Name: id.Name},
+	} {
+		if d.base.Has(key) || d.head.Has(key) {
+			return key, true
+		}
+	}
+	return key, false
 }
 
 func (e deploymentEnd) addressesIn(configMap snapshot.Key) []snapshot.Address {

@@ -99,13 +99,19 @@ func (s *step) pendingResources() map[source.ID]PendingEdit {
 		case bytes.Equal(before.Text, after.Text):
 		case before.Text == nil:
 			pending[id] = Adds
-		case after.Text != nil && hasSameContent(before, after):
+		case after.Text != nil && reflect.DeepEqual(withoutMetadata(before), withoutMetadata(after)):
 			pending[id] = EditsMetadata
 		default:
 			pending[id] = EditsOrDeletes
 		}
 	}
 	return pending
+}
+
+func withoutMetadata(doc source.Document) (fields map[string]any) {
+	_ = doc.Decode(&fields) // loading reports an invalid document
+	delete(fields, "metadata")
+	return fields
 }
 
 // isOnlyAdopted reports a release that the change adds to the input without editing its files. It is probably installed already.
