@@ -81,7 +81,7 @@ func (n *Network) askPicker(f *Flow, step *Step) {
 func (n *Network) inspectPickers(pod *Pod, fp *Fingerprint) {
 	for _, picker := range n.requiredPickers(pod) {
 		if n.provenPickerFailure(pod, picker) != nil {
-			fp.addText(picker.Cluster)
+			fp.addText(string(CalloutFailed), picker.Cluster) // inspectEnvoy adds only the name for a missing cluster
 		}
 	}
 }
