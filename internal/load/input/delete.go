@@ -87,7 +87,8 @@ func findKey(all []snapshot.Key, text, namespace string) (snapshot.Key, error) {
 	known := false
 	closest := ""
 	for _, k := range all {
-		if kinds[k.Kind] = true; !IsKind(k.Kind, parts[0]) {
+		kinds[k.Kind] = true
+		if !IsKind(k.Kind, parts[0]) {
 			continue
 		}
 		known = true
