@@ -25,37 +25,43 @@ func NewBallast() (blocks [16][]byte) {
 	return blocks
 }
 
-// memoryBudgets, in bytes, keep the process below 2 GB and below 4 GB. They include the ballast, but not the program's own pages.
-// Below the first, the garbage collector keeps its default pace.
-var memoryBudgets = []int64{1900 << 20, 3700 << 20}
+// The budgets, in bytes, keep the process below 2 GB and below 4 GB. They include the ballast, but not the program's own pages.
+const (
+	smallBudget = 1930 << 20
+	largeBudget = 3700 << 20
+)
 
 // memoryLimit returns the soft limit for a live heap, in bytes. By default, Go lets the heap double between collections,
-// which a CI runner cannot afford for a large mesh. A budget applies for as long as it leaves some room for garbage,
+// which a CI runner cannot afford for a large mesh. A budget applies only while it leaves room for garbage,
 // because the collector would otherwise run constantly.
 func memoryLimit(liveBytes int64) int64 {
-	limit := max(memoryBudgets[0], liveBytes*8/5)
-	for _, budget := range memoryBudgets {
-		if liveBytes*8/7 <= budget {
-			return min(limit, budget)
-		}
+	switch {
+	case liveBytes*4/3 <= smallBudget:
+		return smallBudget
+	case liveBytes*5/4 <= largeBudget:
+		return min(liveBytes*7/4, largeBudget)
+	default:
+		return liveBytes * 8 / 5
 	}
-	return limit
 }
 
 // LimitLargeHeaps applies memoryLimit until the context ends, unless the user has configured the garbage collector.
+// It never lowers the limit, because that would cost time without lowering the peak.
 func LimitLargeHeaps(ctx context.Context) {
 	if isConfigured() {
 		return
 	}
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	ticks := time.Tick(250 * time.Millisecond)
+	var limit int64
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-ticks:
 			metrics.Read(live)
-			debug.SetMemoryLimit(memoryLimit(int64(live[0].Value.Uint64())))
+			limit = max(limit, memoryLimit(int64(live[0].Value.Uint64())))
+			debug.SetMemoryLimit(limit)
 		}
 	}
 }

@@ -43,7 +43,7 @@ func TestOverlappingLimitsEndWithTheLast(t *testing.T) {
 
 func TestMemoryLimitLeavesRoomForGarbage(t *testing.T) {
 	const mib = 1 << 20
-	for live, want := range map[int64]int64{0: 1900, 1500: 1900, 2000: 3200, 3000: 3700, 5000: 8000, 50000: 80000} {
+	for live, want := range map[int64]int64{0: 1930, 1400: 1930, 2000: 3500, 2900: 3700, 5000: 8000, 50000: 80000} {
 		if got := memoryLimit(live*mib) / mib; got != want {
 			t.Errorf("%d live MiB: got a limit of %d, want %d", live, got, want)
 		}
