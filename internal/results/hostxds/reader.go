@@ -1,6 +1,7 @@
 package hostxds
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -67,9 +68,11 @@ func (x *Reader) Of(g *result.Group) *Config {
 	scope := x.audit.ScopeByID(g.Scope)
 	config := &Config{}
 	for _, xdsType := range result.Types {
-		for _, r := range *x.inScope(scope).Of(xdsType) {
+		resources := *x.inScope(scope).Of(xdsType)
+		sizeOf := sizesIn(g, xdsType, len(resources))
+		for _, r := range resources {
 			if !slices.Contains(*g.Without.Of(xdsType), r.Name) {
-				x.add(config, scope, xdsType, r, SizeIn(g, xdsType, r))
+				x.add(config, scope, xdsType, r, sizeOf(r))
 			}
 		}
 	}
@@ -86,6 +89,20 @@ func SizeIn(g *result.Group, xdsType string, r *result.Resource) int64 {
 		}
 	}
 	return r.Bytes
+}
+
+// sizesIn is like SizeIn, for a number of resources. A headless Service can have a listener for each of thousands of pods.
+func sizesIn(g *result.Group, xdsType string, count int) func(*result.Resource) int64 {
+	const fewResources = 16
+	if count <= fewResources {
+		return func(r *result.Resource) int64 { return SizeIn(g, xdsType, r) }
+	}
+	resized := *g.Resized.Of(xdsType)
+	sizes := make(map[string]int64, len(resized))
+	for _, r := range resized {
+		sizes[r.Name] = r.Bytes
+	}
+	return func(r *result.Resource) int64 { return cmp.Or(sizes[r.Name], r.Bytes) }
 }
 
 func (x *Reader) add(config *Config, scope *result.Scope, xdsType string, r *result.Resource, size int64) {
