@@ -5,6 +5,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
+	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 )
 
 // routers returns the gateways without the waypoints.
@@ -27,10 +28,25 @@ func (a *advisor) addGatewayFilter() error {
 	if _, skipped := a.report.GatewayFilter(); skipped == nil {
 		return nil
 	}
-	blocked := withFlag(Note{Kind: GatewayClusterFilter}, whole.snap, gatewayFilterFlag)[0]
-	_, err := whole.measureNote(&blocked)
-	a.report.unsafeFilterBytes = blocked.GatewayBytes
+	var err error
+	a.report.unsafeFilterBytes, err = whole.measureGatewayFilter()
 	return err
+}
+
+// measureGatewayFilter predicts only the gateways, because the filter changes no other proxy.
+func (a *advisor) measureGatewayFilter() (result.Growth, error) {
+	routers, pods := a.routers(), map[string]bool{}
+	for _, c := range routers {
+		for _, proxy := range c.proxies {
+			pods[proxy.Namespace+"/"+proxy.Name] = true
+		}
+	}
+	snap := withFlag(Note{Kind: GatewayClusterFilter}, a.snap, gatewayFilterFlag)[0].snap
+	filtered, err := audit.Compute(snap, audit.Options{Select: audit.Selection{Pods: pods}, Brief: true, Sizes: true})
+	if err != nil {
+		return result.Growth{}, err
+	}
+	return result.Growth{Base: sizesOf(a.current.Audit).of(routers).bytes(), Head: sizesOf(filtered.Audit).of(routers).bytes()}, nil
 }
 
 // UnsafeFilterBytes returns the configuration of all gateways without and with a filter that is not safe yet.
