@@ -61,7 +61,7 @@ func TestEarlyJobAmongReleases(t *testing.T) {
 	}
 }
 
-// Helm applies a Namespace and Endpoints after the Job too.
+// Helm applies Endpoints, a ServiceEntry and a Namespace after the Job too.
 func TestEarlyJobPrecedesOtherKinds(t *testing.T) {
 	egress := func(peer string) string {
 		return meshtest.Object("NetworkPolicy", "shop/egress", "podSelector: {}, policyTypes: [Egress]",
@@ -81,6 +81,12 @@ func TestEarlyJobPrecedesOtherKinds(t *testing.T) {
 				"subsets: [{addresses: [{ip: "+ip+"}], ports: [{name: tcp, port: 5432}]}]}\n")
 	}
 	expectPullRequest(t, "Endpoints", breaks, database(1, "172.20.2.3"), database(2, "172.20.9.9"))
+
+	byAddress := func(version int, ip string) repository {
+		return release(version, "DB_URL=postgres://"+ip+":5432/x", "", meshtest.Object("ServiceEntry", "shop/sql",
+			"hosts: [sql.example.com], addresses: ["+ip+"], ports: [{number: 5432, name: tcp, protocol: TCP}]"))
+	}
+	expectPullRequest(t, "IP address", breaks, byAddress(1, "10.1.0.1"), byAddress(2, "10.1.0.2"))
 
 	labeled := func(version int, label string) repository {
 		others := appWithService("data/store") + egress("{namespaceSelector: {matchLabels: {tier: "+label+"}}}")

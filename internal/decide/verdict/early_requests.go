@@ -27,14 +27,23 @@ func (o Options) affectedEarlyJobs(read *input.Pair) []render.EarlyJob {
 		return read.EarlyJobs
 	}
 	base, head := overlay.AssumeReady(read.Base.Snapshot, read.Head.Snapshot)
-	d := deployment{base: o.endOf(base), head: o.endOf(head)}
+	d := deployment{base: o.endOf(base), head: o.endOf(head), declared: map[dependency.Client][]dependency.Record{}}
+	for _, need := range dependency.NewNeeds(d.base.dependencies, d.head.dependencies) {
+		for _, r := range need.Any {
+			d.declared[r.Client] = append(d.declared[r.Client], r)
+		}
+	}
 	return slices.DeleteFunc(slices.Clone(read.EarlyJobs), func(job render.EarlyJob) bool {
 		return !slices.Contains(read.HookJobs, job.Pattern) && d.spares(job) // the head lacks the transient hooks of such a Job
 	})
 }
 
 // deployment has the meshes at both of its ends.
-type deployment struct{ base, head deploymentEnd }
+type deployment struct {
+	base, head deploymentEnd
+	// declared has the needs that the change declares. The indexes lack some of them, such as a replaced IP address.
+	declared map[dependency.Client][]dependency.Record
+}
 
 type deploymentEnd struct {
 	*snapshot.Snapshot
@@ -119,7 +128,7 @@ type jobNetworks struct{ base, phase, head *dataplane.Network }
 
 func (d deployment) sparesClient(n jobNetworks, client dependency.Client) bool {
 	earlier, current := d.base.dependencies.OfApplication(client), d.head.dependencies.OfApplication(client)
-	for _, r := range slices.Concat(earlier, current) {
+	for _, r := range slices.Concat(earlier, current, d.declared[client]) {
 		isNew := !slices.ContainsFunc(earlier, func(old dependency.Record) bool { return old.NamedAddress() == r.NamedAddress() })
 		if isNew && r.Kind == dependency.ConfigMap { // another reader can hide its failure in the head
 			return false
