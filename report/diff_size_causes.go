@@ -81,5 +81,26 @@ func (v *diffView) largestCauseText() string {
 	if len(causes) == 0 || !v.proven.ofSize.Has(causes[0]) || len(causes) > 1 && bytes[causes[0]] == bytes[causes[1]] {
 		return ""
 	}
-	return "The largest part comes from " + sizeCause(v.inputs[causes[0]]) + "."
+	return joinSentences("The largest part comes from "+sizeCause(v.inputs[causes[0]])+".", v.otherCausesText(causes[0]))
+}
+
+// otherCausesText names the edits that add the most to the other proxies that exceed a limit. It is empty if there are none.
+func (v *diffView) otherCausesText(named string) string {
+	var groups, others []string
+	for _, o := range v.Overruns {
+		if o.Accepted == nil && o.AssumedFor == "" && o.Group != "" {
+			groups = append(groups, o.Group)
+		}
+	}
+	byGroup := bytecause.ByGroup(v.Diff, groups)
+	for _, group := range groups {
+		causes := bytecause.LargestFirst(byGroup[group], 1)
+		if len(causes) > 0 && causes[0] != named && v.proven.ofSize.Has(causes[0]) {
+			others = append(others, sizeCause(v.inputs[causes[0]]))
+		}
+	}
+	if len(others) == 0 {
+		return ""
+	}
+	return "In other proxies, it comes from " + listText(distinct(others), namedClients) + "."
 }
