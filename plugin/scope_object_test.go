@@ -2,6 +2,7 @@ package plugin_test
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -54,7 +55,11 @@ func TestScopeOfResourceEqualsItsDeletion(t *testing.T) {
 			}
 			var report result.HostReport
 			decodeReport(t, &report, "scope", name, "-f", mesh)
-			receivers, changed := receiversOf(&report), changedByDeleting(t, mesh, name)
+			receivers := receiversOf(&report)
+			changed, isComparable := changedByDeleting(t, mesh, name)
+			if !isComparable {
+				continue
+			}
 			if receivers.Equal(changed) && changed.Len() > 0 {
 				agreed.Insert(kind)
 			}
@@ -81,11 +86,12 @@ func receiversOf(report *result.HostReport) sets.Set[string] {
 	return proxies
 }
 
-func changedByDeleting(t *testing.T, mesh, resource string) sets.Set[string] {
+// changedByDeleting is not comparable with scope if diff might describe another order of competing resources.
+func changedByDeleting(t *testing.T, mesh, resource string) (proxies sets.Set[string], isComparable bool) {
 	t.Helper()
 	var d result.Diff
 	decodeReport(t, &d, "diff", "--base", mesh, "--delete", resource)
-	proxies := sets.New[string]()
+	proxies = sets.New[string]()
 	add := func(namespace string, names []string, isIdle bool) {
 		for i := 0; i < len(names) && !isIdle; i++ {
 			proxies.Insert(namespace + "/" + names[i])
@@ -97,5 +103,5 @@ func changedByDeleting(t *testing.T, mesh, resource string) sets.Set[string] {
 	for _, gone := range d.Gone {
 		add(gone.Namespace, gone.Proxies, gone.Idle)
 	}
-	return proxies
+	return proxies, !slices.ContainsFunc(d.Gaps, func(g result.Gap) bool { return g.Code == "unknown-age" })
 }

@@ -123,12 +123,20 @@ func (x *objectExplainer) removesFrom(p *mesh.Proxy) bool {
 	})
 }
 
+// isNamedByWorkloadRecords reports a policy with a selector in ambient mode. Sidecars and gateways can receive those records too.
+func (x *objectExplainer) isNamedByWorkloadRecords() bool {
+	policy, isPolicy := x.spec.(*security.AuthorizationPolicy)
+	return isPolicy && policy.GetSelector() != nil && x.view.Ambient != nil && x.unread == nil
+}
+
 // deletionNote implements result.HostReport.Deletion, as far as one row shows it.
 func (x *objectExplainer) deletionNote(p *mesh.Proxy, row *result.HostGroup) string {
 	kind := x.object.Kind
 	switch {
 	case row.Because.Word == wordHidesRules:
 		return "without it, the other pods in its namespace can use a rule from another namespace"
+	case x.isNamedByWorkloadRecords():
+		return "the records of the selected workloads name the policy, so every proxy that receives those records changes"
 	case !row.Knows:
 		return ""
 	case row.Because.Word == wordMerged:
@@ -139,8 +147,6 @@ func (x *objectExplainer) deletionNote(p *mesh.Proxy, row *result.HostGroup) str
 		return "a proxy stays the same if the next Sidecar, or the default scope, imports the same hosts"
 	case kind == "PeerAuthentication":
 		return "a proxy stays the same if it inherits the same mTLS mode, and clients can change because they use automatic mTLS"
-	case kind == "AuthorizationPolicy" && p.Kind == mesh.ZtunnelProxy:
-		return "the records of the selected workloads name the policy, so every proxy that receives those records changes"
 	case kind == "Gateway" && len(x.causes.BoundGateways(p)) > 1:
 		return "a proxy stays the same if another Gateway has an equivalent server"
 	case kind == "Telemetry", kind == "EnvoyFilter":
