@@ -144,7 +144,8 @@ func checkReasonsAreVisible(t *testing.T, comment string, d *result.Diff) {
 		case r.Kind == result.ReasonCondition && strings.HasPrefix(r.Condition, "size"):
 			want("FAILED", r.Condition)
 		case r.Kind == result.ReasonUnread:
-			want("INCOMPLETE", regexp.QuoteMeta(r.Object.Name))
+			// Documents with the same error share a headline, whose cause lists three of them and counts the others.
+			want("INCOMPLETE", regexp.QuoteMeta(r.Object.Name)+`|\n\n\*\*Cause:.*(/`+regexp.QuoteMeta(r.Object.Name)+` |; and \d+ more$)`)
 		}
 	}
 	for _, c := range d.Proven().Calls {
