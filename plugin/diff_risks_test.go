@@ -85,6 +85,23 @@ func TestFirstRouteFromOutside(t *testing.T) {
 	})
 }
 
+// istiod merges the HTTPRoutes of a host into one VirtualService, which has the name of the first.
+func TestFirstRouteFromOutsideCitesItsManifest(t *testing.T) {
+	routeTo := func(name, path string) string {
+		return customResource("gateway.networking.k8s.io/v1", "HTTPRoute", "data/"+name,
+			"parentRefs: [{name: public}], rules: [{matches: [{path: {value: "+path+"}}], backendRefs: [{name: "+name+", port: 80}]}]")
+	}
+	base := repository{"mesh.yaml": openMesh + httpApplication("data/api") + routeTo("api", "/api") +
+		customResource("gateway.networking.k8s.io/v1", "Gateway", "data/public",
+			"gatewayClassName: istio, listeners: [{name: http, port: 80, protocol: HTTP}]")}
+	commitAll(t, base, base.with(repository{"stock.yaml": routeTo("stock", "/stock")}))
+	var d result.Diff
+	decodeReport(t, &d, "diff", "--base", "HEAD^", "-f", ".")
+	if len(d.Warnings) != 1 || d.Warnings[0].Source.File != "stock.yaml" {
+		t.Errorf("warnings: %+v", d.Warnings)
+	}
+}
+
 func TestFirstIngress(t *testing.T) {
 	ingressTo := func(backend, path string) string {
 		return customResource("networking.k8s.io/v1", "Ingress", "data/"+backend, "ingressClassName: nginx, rules: [{host: stock.example.com, "+

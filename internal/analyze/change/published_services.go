@@ -11,6 +11,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/access"
 	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/predict/envoy"
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
@@ -88,7 +89,7 @@ func (r *risks) recordPublished(d *reach.Difference) {
 		found := r.publicationOf(svc, func() result.Source {
 			routes := head.GatewayRoutes(gateway)
 			if used := slices.IndexFunc(routes, p.UsesRouteOf); used >= 0 {
-				return routes[used].Ref().Source
+				return manifestOfRoute(p, routes[used]).Source
 			}
 			return svc.Ref().Source
 		})
@@ -104,6 +105,20 @@ func (r *risks) recordPublished(d *reach.Difference) {
 		}
 		found.addGuard(&d.Request, guardOf(&d.Request, p, gateway))
 	}
+}
+
+// manifestOfRoute returns the resource that has a path's route. istiod merges the HTTPRoutes of a host, and names each route after its own.
+func manifestOfRoute(p *dataplane.Path, vs *mesh.VirtualService) result.Ref {
+	for step := range p.Proxies() {
+		selected := step.Envoy.At(calls.Route)
+		for i, route := range vs.Spec.GetHttp() {
+			if selected != nil && vs.MadeOf != nil && route.GetName() == selected.Name {
+				manifest, _ := vs.Route("http", i, "")
+				return manifest
+			}
+		}
+	}
+	return vs.Ref()
 }
 
 func arrivesAtKnownPod(p *dataplane.Path) bool {
