@@ -70,18 +70,82 @@ func TestFirstRouteFromOutside(t *testing.T) {
 		"HTTPRoute":              {gatewayAPI, gatewayAPI + httpRoute, open},
 		"Gateway gains the host": {gatewayWithHosts("LoadBalancer", "www.example.com") + route, gateway + route, open},
 		"gateway is exposed":     {internal + route, gateway + route, open},
-		"path of another host":   {gateway + site, gateway + withPath, `^data/stock .*without a token, at www.example.com`},
+		"path of another host":   {gateway + site, gateway + withPath, `^data/stock .*without a token, at www.example.com/stock\.$`},
 		"load balancer":          {"", balancer, `^data/stock-lb .*at its own load balancer`},
 		"token":                  {gateway + needsToken, gateway + needsToken + route, `cluster, only with a token, at`},
-		"token for most paths":   {gateway + healthIsOpen, gateway + healthIsOpen + route, `only some requests need a token`},
+		"token for most paths":   {gateway + healthIsOpen, gateway + healthIsOpen + route, `only some requests need a token \(not /healthz\)`},
 		"optional token":         {gateway + tokens, gateway + tokens + route, open},
 		"some addresses":         {gateway + office, gateway + office + route, `only from certain addresses`},
-		"second host":            {gateway + route, gateway + route + routeFromOutside("data/more", "more.example.com", "stock"), ""},
-		"same pods":              {gateway + route, gateway + alias + routeFromOutside("data/stock", "stock.example.com", "stock-v2"), ""},
+		"second host": {gateway + route, gateway + route + routeFromOutside("data/more", "more.example.com", "stock"),
+			`without a token, at more.example.com\.$`},
+		"same pods": {gateway + route, gateway + alias + routeFromOutside("data/stock", "stock.example.com", "stock-v2"), ""},
 		"moved application": {gateway + httpApplication("data/old") + routeFromOutside("data/stock", "stock.example.com", "old"),
 			gateway + route, ""},
 		"internal gateway": {internal, internal + route, ""},
 		"denied":           {gateway + closed, gateway + closed + route, ""},
+	})
+}
+
+func TestPairsOfPublicHostsAndServices(t *testing.T) {
+	public := gatewayWithHosts("LoadBalancer", "'*'")
+	annotated := func(annotation string) string {
+		service := meshtest.Object("Service", "ops/ingress", "type: LoadBalancer",
+			"selector: {app: ingress}, ports: [{name: http, port: 80, targetPort: 8080}]")
+		return strings.Replace(public, service, meshtest.Annotated(service, annotation), 1)
+	}
+	internal := annotated("service.beta.kubernetes.io/aws-load-balancer-scheme: internal")
+	facing := annotated("service.beta.kubernetes.io/aws-load-balancer-scheme: internet-facing")
+	behindALB := func(scheme string) string {
+		return gatewayWithHosts("NodePort", "'*'") + meshtest.Annotated(customResource("networking.k8s.io/v1", "Ingress", "ops/front",
+			"ingressClassName: alb, rules: [{host: stock.example.com, http: {paths: [{path: /, pathType: Prefix, "+
+				"backend: {service: {name: ingress, port: {number: 80}}}}]}}]"), "alb.ingress.kubernetes.io/scheme: "+scheme)
+	}
+	route, second := routeFromOutside("data/stock", "stock.example.com", "stock"), routeFromOutside("data/more", "more.example.com", "stock")
+	canary := httpApplication("data/next") + strings.Replace(route, "{host: stock}}",
+		"{host: stock}, weight: 90}, {destination: {host: next}, weight: 10}", 1)
+	tokens := meshtest.Object("RequestAuthentication", "ops/tokens", "jwtRules: [{issuer: login, jwksUri: 'https://login.example.com/keys'}]")
+	denies := func(operation string) string {
+		return tokens + meshtest.Object("AuthorizationPolicy", "ops/login", "action: DENY",
+			"rules: [{from: [{source: {notRequestPrincipals: ['*']}}], to: [{operation: {"+operation+"}}]}]")
+	}
+	guarded, avoidable := denies("hosts: [stock.example.com, 'stock.example.com:*']"), denies("hosts: [stock.example.com]")
+	allows := tokens + meshtest.Object("AuthorizationPolicy", "ops/login", "rules: [{from: [{source: {requestPrincipals: ['*']}}]}]")
+	balancer := func(internal string) string {
+		return meshtest.Annotated(meshtest.Object("Service", "data/stock-lb",
+			"type: LoadBalancer, selector: {app: stock}, ports: [{name: http, port: 80}]"),
+			"service.beta.kubernetes.io/azure-load-balancer-internal: '"+internal+"'")
+	}
+	remoteChart := customResource("argoproj.io/v1alpha1", "Application", "argocd/console",
+		"source: {repoURL: 'https://charts.example.com', chart: console, targetRevision: 1.0.0}, "+
+			"destination: {server: 'https://kubernetes.default.svc', namespace: data}")
+	const open = `^data/stock becomes reachable from outside the cluster, without a token, at stock.example.com\.$`
+	const withPort = `without a token if the Host header includes the port, at stock.example.com\.$`
+	runRiskCases(t, openMesh, map[string]riskCase{
+		"internal load balancer":     {internal, internal + route, ""},
+		"it becomes public":          {internal + route + second, facing + route + second, `token, at more.example.com.* stock.example.com`},
+		"it stays public":            {public + route, facing + route, ""},
+		"internal Ingress":           {behindALB("internal"), behindALB("internal") + route, ""},
+		"the Ingress becomes public": {behindALB("internal") + route, behindALB("internet-facing") + route, open},
+		"own internal load balancer": {"", balancer("true"), ""},
+		"that one becomes public":    {balancer("true"), balancer("false"), `^data/stock-lb .*at its own load balancer`},
+		"canary":                     {public + route, public + canary, ""},
+		"host that the rule omits":   {public + guarded + route, public + guarded + route + second, `without a token, at more.example.com\.$`},
+		"rule for both spellings":    {public, public + guarded + route, `cluster, only with a token, at`},
+		"rule without the port":      {public, public + avoidable + route, withPort},
+		"DENY replaces ALLOW":        {public + allows + route, public + avoidable + route, withPort},
+		"the port is closed":         {public + avoidable + route, public + guarded + route, ""},
+		"new rule without the port":  {public + route, public + avoidable + route, `^data/stock has a policy that external clients avoid`},
+		"stated as opened access":    {public + guarded + route, public + tokens + route, ""},
+		"pods in another chart": {public + remoteChart, public + remoteChart + routeFromOutside("data/console", "console.example.com", "console"),
+			`^data/console becomes reachable .* unless its workload, which is not in the input, requires one, at console.example.com`},
+	})
+	t.Run("access", func(t *testing.T) {
+		for policy, isAvoidable := range map[string]bool{guarded: false, avoidable: true} {
+			_, report, _ := run(t, "access", "data/stock", "-f", manifestFile(t, openMesh+public+route+policy))
+			if strings.Contains(report, "stock.example.com:80") != isAvoidable {
+				t.Errorf("the port avoids the rule: %t\n%s", isAvoidable, report)
+			}
+		}
 	})
 }
 

@@ -52,7 +52,8 @@ type Warning struct {
 	Message GapMessage `json:"-"`
 	// Code is set for a risk that a passing check states. It is not stored in any file.
 	Code WarningCode `json:"-"`
-	// At lists the hosts that Text names after Message.Problem, if they can differ between environments. It is not stored in any file.
+	// At lists the hosts that Text names after Message.Problem, if they can differ between environments. A path can follow each host.
+	// It is not stored in any file.
 	At string `json:"-"`
 }
 
@@ -61,7 +62,7 @@ type WarningCode string
 
 // The risks of a change with which no known request fails.
 const (
-	WarnFirstOutsideRoute WarningCode = "first-outside-route" // a Service becomes reachable from outside the cluster
+	WarnFirstOutsideRoute WarningCode = "first-outside-route" // a public host gains a Service, or its guard gets weaker
 	WarnDeniedImport      WarningCode = "denied-import"       // a workload's Sidecar gains a host that denies the workload
 	WarnMovedTargetPort   WarningCode = "moved-target-port"   // the old pods do not listen on a Service's new targetPort
 	WarnCapturedPort      WarningCode = "captured-port"       // a ServiceEntry receives every connection to a port

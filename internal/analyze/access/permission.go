@@ -116,7 +116,7 @@ func shareOf(paths []dataplane.Path, arrives func(*dataplane.Path) bool, p *resu
 	return share
 }
 
-// hostOf returns the host or wildcard that a request stands for. At a gateway, it includes an unusual port.
+// hostOf returns the host or wildcard that a request stands for. At a gateway, it includes an unusual port, or one in the Host header.
 func hostOf(g *reach.Group, r *dataplane.Request) string {
 	host := r.Host
 	if host == g.Destination.Request.Host {
@@ -125,7 +125,7 @@ func hostOf(g *reach.Group, r *dataplane.Request) string {
 	if g.Client.Kind != reach.GatewayClient {
 		return cmp.Or(r.Header.Get("Host"), host)
 	}
-	if !reach.IsWebPort(r.Port) {
+	if !reach.IsWebPort(r.Port) || r.Header.Get("Host") != "" {
 		return net.JoinHostPort(host, strconv.Itoa(r.Port))
 	}
 	return host

@@ -10,65 +10,109 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
+	"github.com/mesh-audit/mesh-audit/internal/resource/hostname"
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
 )
 
-// recordIngresses notes the Services in the mesh that get their first Ingress. The comparison has no requests for those rules.
-func (r *risks) recordIngresses(ctx context.Context) {
-	base, head := r.networks[reach.Base], r.networks[reach.Head]
+// leadsFromInternet reports whether a public Ingress rule leads to a Service without a gateway.
+func leadsFromInternet(n *dataplane.Network, rule *dataplane.IngressRule) bool {
+	return rule.Service() != nil && !rule.FrontsGateway && n.IsPublicRule(rule)
+}
+
+// hostsOfNewIngresses returns the hosts of the public rules that the base lacks. The comparison has no requests for those rules.
+func (r *risks) hostsOfNewIngresses() sets.Set[outsideHost] {
+	base, head, hosts := r.networks[reach.Base], r.networks[reach.Head], sets.New[outsideHost]()
 	if base.Mesh.Snapshot.EdgeAnnotationsUnread { // it lists no rules
+		return hosts
+	}
+	keyOf := func(rule *dataplane.IngressRule) [4]string {
+		return [4]string{rule.Host, rule.Path, rule.Object.Namespace, rule.Backend}
+	}
+	known := sets.New[[4]string]()
+	for _, rule := range base.IngressRules() {
+		if base.IsPublicRule(rule) {
+			known.Insert(keyOf(rule))
+		}
+	}
+	for _, rule := range head.IngressRules() {
+		if !known.Has(keyOf(rule)) && leadsFromInternet(head, rule) {
+			hosts.Insert(outsideHost{name: rule.Host})
+		}
+	}
+	return hosts
+}
+
+// traceIngresses adds the requests of a host's Ingress rules. For the head, it covers only the Services in the mesh.
+func (r *risks) traceIngresses(ctx context.Context, host string, sides [2]publications) {
+	base, head := r.networks[reach.Base], r.networks[reach.Head]
+	if host == "" || base.Mesh.Snapshot.EdgeAnnotationsUnread {
 		return
 	}
-	hadIngress, lostBackend := sets.New[string](), sets.New[[2]string]()
 	for _, rule := range base.IngressRules() {
-		hadIngress.Insert(rule.Object.Namespace + "/" + rule.Backend)
-		if svc := rule.Service(); svc != nil && head.Service(svc.Namespace, svc.Name) == nil {
-			lostBackend.Insert([2]string{rule.Host, rule.Path})
+		if !hostname.Within(host, rule.Host) || !leadsFromInternet(base, rule) {
+			continue
+		}
+		// The real controller can have an identity with which the requests arrive.
+		if p := traceIngressRule(ctx, base, rule, sides[reach.Base]); len(p.arrivals) == 0 {
+			p.arrivals = []arrival{{path: cmp.Or(rule.Path, rootPath)}}
 		}
 	}
 	isReported := func(pod *dataplane.Pod) bool { return pod.InMesh() && (r.selected == nil || r.selected.has(pod)) }
 	for _, rule := range head.IngressRules() {
-		svc := rule.Service()
-		isFirst := !hadIngress.Has(rule.Object.Namespace+"/"+rule.Backend) && !lostBackend.Has([2]string{rule.Host, rule.Path})
-		if isFirst && svc != nil && !rule.FrontsGateway && slices.ContainsFunc(head.Backends(svc), isReported) {
-			r.recordIngressRule(ctx, rule)
+		if rule.Host == host && leadsFromInternet(head, rule) && slices.ContainsFunc(head.Backends(rule.Service()), isReported) {
+			traceIngressRule(ctx, head, rule, sides[reach.Head])
 		}
 	}
 }
 
-// recordIngressRule traces a rule's requests from its controller on. The controller's own authentication is unknown.
-func (r *risks) recordIngressRule(ctx context.Context, rule *dataplane.IngressRule) {
-	head, svc := r.networks[reach.Head], rule.Service()
-	isBackend := func(p corev1.ServicePort) bool { return strconv.Itoa(int(p.Port)) == rule.Port || p.Name == rule.Port }
+// traceIngressRule traces a rule's requests from its controller on. The controller's own authentication is unknown.
+func traceIngressRule(ctx context.Context, n *dataplane.Network, rule *dataplane.IngressRule, list publications) *publication {
+	svc := rule.Service()
+	p := list.of(n, svc)
+	isBackend := func(port corev1.ServicePort) bool {
+		return strconv.Itoa(int(port.Port)) == rule.Port || port.Name == rule.Port
+	}
 	i := slices.IndexFunc(svc.Spec.Ports, isBackend)
 	if i < 0 {
-		return
+		return p
 	}
-	port := &svc.Spec.Ports[i]
 	request := dataplane.Request{
 		Source: dataplane.Source{External: true, Address: calls.Caller}, Entry: dataplane.Entry{Namespace: svc.Namespace, Service: svc.Name},
-		Scheme: dataplane.HTTP, Host: strings.Replace(rule.Host, "*", calls.Anything, 1), Port: int(port.Port), Path: cmp.Or(rule.Path, "/"),
+		Scheme: dataplane.HTTP, Host: strings.Replace(rule.Host, "*", calls.Anything, 1), Port: int(svc.Spec.Ports[i].Port),
+		Path: cmp.Or(rule.Path, rootPath),
 	}
-	forwarded, _ := head.UpstreamRequest(rule, request)     // unchanged if the controller is not in the input
-	traces, _ := reach.Plausible(ctx, head, forwarded, nil) // those that it found are enough
+	forwarded, _ := n.UpstreamRequest(rule, request)     // unchanged if the controller is not in the input
+	traces, _ := reach.Plausible(ctx, n, forwarded, nil) // those that it found are enough
 	for _, t := range traces {
-		isOfRule := t.Request.Path == forwarded.Path || rule.Matches(request.Host, rule.ClientPath(t.Request.Path))
-		for i := range t.Paths[0] {
-			p := &t.Paths[0][i]
-			if !isOfRule || !arrivesAtKnownPod(p) {
-				continue
-			}
-			found := r.publicationOf(svc, func() result.Source { return rule.Object.Source })
-			found.hasIngress = true
-			if rule.Host != "*" {
-				found.hosts.Insert(rule.Host)
-			}
-			server := p.Last().Flow.At
-			found.servers.Insert(appPortOf(server, dataplane.TargetPort(port, server)))
-			found.addGuard(&t.Request, cmp.Or(guardOf(&t.Request, p, nil), guardUnknownIngress))
+		sent := t.Request
+		sent.Header = sent.Header.Clone()
+		for name := range forwarded.Header { // the client does not send those
+			sent.Header.Del(name)
 		}
+		if sent.Path = rule.ClientPath(sent.Path); t.Request.Path == forwarded.Path {
+			sent.Path = request.Path
+		} else if !rule.Matches(request.Host, sent.Path) {
+			continue
+		}
+		for i := range t.Paths[0] {
+			if p.add(n, &sent, &t.Paths[0][i], request.Port) {
+				p.addIngress(rule)
+			}
+		}
+	}
+	return p
+}
+
+func (p *publication) addIngress(rule *dataplane.IngressRule) {
+	p.unknowns = lists.AppendNew(p.unknowns, unknownIngress)
+	if p.address != "" {
+		return
+	}
+	p.address, p.callHost, p.source = rule.Host, rule.Host, rule.Object.Source
+	if rule.Host == "*" {
+		p.address = "the address of its Ingress"
 	}
 }

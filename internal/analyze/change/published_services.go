@@ -2,63 +2,69 @@ package change
 
 import (
 	"cmp"
+	"context"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/analyze/access"
+	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
 	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
-	"github.com/mesh-audit/mesh-audit/internal/predict/envoy"
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
 )
 
-// guard is what an external request needs in order to arrive. A larger value is stronger.
-type guard int
+// This file warns of each pair of a public host and a Service that a change connects, or whose guard it weakens.
+// It traces all requests for a changed host in both meshes, through every public gateway, Ingress and load balancer.
 
-const (
-	unguarded guard = iota
-	guardUnknownIngress
-	guardUnknown
-	guardHeader
-	guardAddress
-	guardFilter
-	guardAuthorizer
-	guardCertificate
-	guardToken
-)
+// outsideHost is a host or wildcard of a gateway or an Ingress. The exposed Services of one namespace count as one host without a name.
+type outsideHost struct{ name, namespace string }
 
-var guardTexts = [...]string{
-	unguarded:           "without a token",
-	guardUnknownIngress: "without a token unless its Ingress requires one",
-	guardUnknown:        "without a token unless its gateway requires one",
-	guardHeader:         "only with certain headers or parameters",
-	guardAddress:        "without a token, but only from certain addresses",
-	guardFilter:         "behind a filter that might require a token",
-	guardAuthorizer:     "behind external authorization",
-	guardCertificate:    "only with a client certificate",
-	guardToken:          "only with a token",
+func outsideHostOf(d *reach.Destination) outsideHost {
+	if client := d.Client(); client != nil && client.Kind == reach.ExternalClient {
+		return outsideHost{namespace: d.Request.Entry.Namespace}
+	}
+	return outsideHost{name: d.Name()}
 }
 
-// publication has the external requests that a change sends to one Service.
+// publication has the requests for one public host that one mesh routes to one Service.
 type publication struct {
-	service *dataplane.Service
-	source  result.Source // of a route, or otherwise of the Service
-	hosts   sets.Set[string]
-	guards  map[string]guard // the weakest for each method and path
+	service  *dataplane.Service
+	source   result.Source // of a route, or otherwise of the Service
+	address  string        // the host, or a phrase if clients can use any
+	callHost string        // as in the report's requests
+	arrivals []arrival
+	// servers identify the application behind the Service.
 	servers sets.Set[appPort]
-	// isSuccessor is true if the requests went to a Service that the change removes.
-	isSuccessor bool
-	// isDirect is true if clients use the Service's own LoadBalancer or NodePort.
-	isDirect bool
-	// hasIngress is true if an Ingress leads to the Service without a gateway.
-	hasIngress bool
+	// sharesWith has the other Services that get a share of the same requests.
+	sharesWith sets.Set[string]
+	// unknowns are the parts of the path that the input lacks, and that might require a token.
+	unknowns []string
+	// isBroken is true if a request fails for another reason than a denial, or if its outcome is unknown.
+	isBroken bool
+	// wasDenied is true if the base routes one of the requests, and then denies it.
+	wasDenied bool
 }
+
+// publications are those of one host in one mesh, by the host of the Service.
+type publications map[string]*publication
+
+func (list publications) of(n *dataplane.Network, svc *dataplane.Service) *publication {
+	host := n.Host(svc)
+	if list[host] == nil {
+		name := appPort{namespace: svc.Namespace, app: rolloutSuffix.ReplaceAllString(svc.Name, "")}
+		list[host] = &publication{service: svc, servers: sets.New(name), sharesWith: sets.New[string]()}
+	}
+	return list[host]
+}
+
+// rolloutSuffix ends the names of the Services that Flagger creates, and the usual ones for Argo Rollouts.
+var rolloutSuffix = regexp.MustCompile(`-(canary|primary|stable|preview|active)$`)
 
 // appPort is a port of all versions of an application.
 type appPort struct {
@@ -70,41 +76,166 @@ func appPortOf(pod *dataplane.Pod, port int) appPort {
 	return appPort{pod.Namespace, cmp.Or(pod.Labels["app"], pod.Labels["app.kubernetes.io/name"], pod.Workload()), port}
 }
 
-// recordPublished notes the Services in the input at which an external request arrives.
-func (r *risks) recordPublished(d *reach.Difference) {
-	head := r.networks[reach.Head]
-	gateway := d.Client.Pods[reach.Head]
-	if d.Client.Kind == reach.GatewayClient && (gateway == nil || !isOutsideEntry(head, gateway, d.Request.Entry)) {
+// add records the path of a request for a Service port, and reports whether the request arrives.
+func (p *publication) add(n *dataplane.Network, r *dataplane.Request, path *dataplane.Path, number int) bool {
+	pods := slices.DeleteFunc(n.Backends(p.service), func(pod *dataplane.Pod) bool { return pod.Placeholder() })
+	if port := p.service.Port(number); port != nil {
+		for _, pod := range pods {
+			p.servers.Insert(appPortOf(pod, dataplane.TargetPort(port, pod)))
+		}
+	}
+	if path.Outcome.Failed() || path.Last().Hop != dataplane.Container && len(pods) > 0 {
+		p.isBroken = p.isBroken || !path.IsDenied()
+		return false
+	}
+	if len(pods) == 0 {
+		p.unknowns = lists.AppendNew(p.unknowns, unknownPods)
+	}
+	p.arrivals = append(p.arrivals, arrivalOf(r, path))
+	return true
+}
+
+// outsideRoutes needs the requests of the report, because it omits the access that they already state.
+func (r *risks) outsideRoutes(ctx context.Context, d *result.Diff) []result.Warning {
+	hosts, destinations := r.changedHosts.Union(r.hostsOfNewIngresses()), map[outsideHost][]*reach.Destination{}
+	for _, destination := range r.comparison.OutsideDestinations() {
+		host := outsideHostOf(destination)
+		destinations[host] = append(destinations[host], destination)
+		becomesPublic := !r.isPublic(reach.Base, destination) && r.isPublic(reach.Head, destination)
+		if becomesPublic || destination.HasAvoidableRule {
+			hosts.Insert(host)
+		}
+	}
+	var found []result.Warning
+	addresses := map[string][]string{} // by problem
+	byName := func(a, b outsideHost) int {
+		return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.namespace, b.namespace))
+	}
+	for _, host := range slices.SortedFunc(maps.Keys(hosts), byName) {
+		sides := [2]publications{{}, {}}
+		for _, destination := range destinations[host] {
+			r.traceDestination(ctx, destination, sides)
+		}
+		r.traceIngresses(ctx, host.name, sides)
+		for _, name := range slices.Sorted(maps.Keys(sides[reach.Head])) {
+			p := sides[reach.Head][name]
+			problem := p.problem(r.predecessorsOf(p, sides), d)
+			if problem == "" {
+				continue
+			}
+			if addresses[problem] == nil {
+				found = append(found, result.Warning{Code: result.WarnFirstOutsideRoute, Source: p.source, Message: result.GapMessage{Problem: problem}})
+			}
+			addresses[problem] = lists.AppendNew(addresses[problem], p.addresses()...)
+		}
+	}
+	for i := range found {
+		w := &found[i]
+		w.At = textui.Examples(addresses[w.Message.Problem], namedInWarning)
+		w.Text = w.Message.Problem + ", at " + w.At + "."
+	}
+	slices.SortStableFunc(found, func(a, b result.Warning) int { return cmp.Compare(a.Text, b.Text) })
+	return found
+}
+
+// isPublic assumes that a gateway is public if the input lacks its Service, or if one mesh lacks the annotations of load balancers.
+func (r *risks) isPublic(side int, d *reach.Destination) bool {
+	entry, cluster := d.Request.Entry, d.Request.Entry.Cluster
+	if d.Client().Kind == reach.GatewayClient {
+		gateway := d.Client().Pods[side]
+		if gateway == nil || gateway.Placeholder() || entry.PodAddress {
+			return gateway != nil
+		}
+		cluster = gateway.Cluster
+	}
+	for _, network := range r.networks {
+		if network.Mesh.Snapshot.In(cluster).EdgeAnnotationsUnread {
+			return entry.Exposure > dataplane.ClusterOnly
+		}
+	}
+	return r.networks[side].In(cluster).IsPublic(entry, d.Request.Port, d.Name())
+}
+
+// traceDestination adds the requests for a gateway's host or an exposed Service, in each mesh in which it is public.
+func (r *risks) traceDestination(ctx context.Context, d *reach.Destination, sides [2]publications) {
+	isPublic := [2]bool{r.isPublic(reach.Base, d), r.isPublic(reach.Head, d)}
+	if isPublic == [2]bool{} {
 		return
 	}
-	for i := range d.After.Paths {
-		p := &d.After.Paths[i]
-		svc, server := head.Destination(p), p.Last().Flow.At
-		if d.Client.Kind == reach.ExternalClient {
-			svc = head.Service(d.Request.Entry.Namespace, d.Request.Entry.Service)
+	for _, t := range r.comparison.OutsideRequests(ctx, d) {
+		if isPublic[reach.Base] {
+			r.addPaths(reach.Base, d, t, sides[reach.Base])
 		}
-		if !arrivesAtKnownPod(p) || svc == nil || r.selected != nil && !r.selected.has(server) && !r.selected.has(gateway) {
+		if !isPublic[reach.Head] {
 			continue
 		}
-		found := r.publicationOf(svc, func() result.Source {
-			routes := head.GatewayRoutes(gateway)
-			if used := slices.IndexFunc(routes, p.UsesRouteOf); used >= 0 {
-				return manifestOfRoute(p, routes[used]).Source
-			}
-			return svc.Ref().Source
-		})
-		if old := r.networks[reach.Base].Destination(d.Before.Worst); old != nil && !d.Before.AlwaysFails() {
-			found.isSuccessor = found.isSuccessor || head.Service(old.Namespace, old.Name) == nil
+		reached := r.addPaths(reach.Head, d, t, sides[reach.Head])
+		wasDenied := isPublic[reach.Base] && isDeniedOnRoute(dataplane.Worst(t.Paths[reach.Base]))
+		for _, name := range reached {
+			p := sides[reach.Head][name]
+			p.sharesWith.Insert(reached...)
+			p.wasDenied = p.wasDenied || wasDenied
 		}
-		found.isDirect = found.isDirect || d.Client.Kind == reach.ExternalClient
-		if host := d.Destination.Name(); host != "*" && d.Client.Kind != reach.ExternalClient {
-			found.hosts.Insert(host)
-		}
-		if port := svc.Port(cmp.Or(p.Backend().Port, d.Request.Port)); port != nil {
-			found.servers.Insert(appPortOf(server, dataplane.TargetPort(port, server)))
-		}
-		found.addGuard(&d.Request, guardOf(&d.Request, p, gateway))
 	}
+}
+
+// isDeniedOnRoute is false for a host without routes, which a gateway's policy can also deny.
+func isDeniedOnRoute(p *dataplane.Path) bool {
+	for step := range p.Proxies() {
+		return p.IsDenied() && (step.Envoy.At(calls.Route) != nil || p.Backend().Host != "")
+	}
+	return p.IsDenied()
+}
+
+// addPaths returns the hosts of the Services at which a request arrives.
+func (r *risks) addPaths(side int, d *reach.Destination, t *reach.Trace, list publications) (reached []string) {
+	n, gateway := r.networks[side], d.Client().Pods[side]
+	for i := range t.Paths[side] {
+		path := &t.Paths[side][i]
+		svc := n.Destination(path)
+		if gateway == nil {
+			svc = n.Service(d.Request.Entry.Namespace, d.Request.Entry.Service)
+		} else if path.Backend().Host == "" {
+			continue
+		}
+		isSelected := side == reach.Base || r.selected == nil || r.selected.has(path.Last().Flow.At) || r.selected.has(gateway)
+		if svc == nil || !isSelected {
+			continue
+		}
+		p := list.of(n, svc)
+		if !p.add(n, &t.Request, path, cmp.Or(path.Backend().Port, d.Request.Port)) {
+			continue
+		}
+		reached = append(reached, n.Host(svc))
+		if gateway != nil && gateway.Placeholder() {
+			p.unknowns = lists.AppendNew(p.unknowns, unknownGateway)
+		}
+		if p.address == "" {
+			p.address, p.callHost, p.source = addressOf(d, svc), d.Name(), sourceOfRoute(n, gateway, path, svc)
+		}
+	}
+	return reached
+}
+
+func addressOf(d *reach.Destination, svc *dataplane.Service) string {
+	switch isDirect := d.Client().Kind == reach.ExternalClient; {
+	case isDirect && svc.Exposure() == dataplane.NodePort:
+		return "a port of every node"
+	case isDirect:
+		return "its own load balancer"
+	case d.Name() == "*":
+		return "the gateway's address"
+	}
+	return d.Name()
+}
+
+// sourceOfRoute returns the manifest with a path's route, or otherwise that of the Service. The gateway can be nil.
+func sourceOfRoute(n *dataplane.Network, gateway *dataplane.Pod, p *dataplane.Path, svc *dataplane.Service) result.Source {
+	routes := n.GatewayRoutes(gateway)
+	if used := slices.IndexFunc(routes, p.UsesRouteOf); used >= 0 {
+		return manifestOfRoute(p, routes[used]).Source
+	}
+	return svc.Ref().Source
 }
 
 // manifestOfRoute returns the resource that has a path's route. istiod merges the HTTPRoutes of a host, and names each route after its own.
@@ -121,159 +252,56 @@ func manifestOfRoute(p *dataplane.Path, vs *mesh.VirtualService) result.Ref {
 	return vs.Ref()
 }
 
-func arrivesAtKnownPod(p *dataplane.Path) bool {
-	server := p.Last().Flow.At
-	return p.Last().Hop == dataplane.Container && !p.Outcome.Failed() && server != nil && !server.Placeholder()
+// predecessorsOf returns the publications of the base that one of the head continues: that of the same application,
+// one with which it splits requests, as a canary does, and that of a removed Service whose main path it takes over.
+func (r *risks) predecessorsOf(p *publication, sides [2]publications) (earlier []*publication) {
+	for name, old := range sides[reach.Base] {
+		isRemoved := r.networks[reach.Head].Service(old.service.Namespace, old.service.Name) == nil
+		takesOver := isRemoved && len(old.arrivals) > 0 && len(onPath(p.arrivals, old.arrivals[0].path)) > 0
+		if takesOver || p.sharesWith.Has(name) || old.servers.HasAny(p.servers.UnsortedList()...) {
+			earlier = append(earlier, old)
+		}
+	}
+	return earlier
 }
 
-// publicationOf calls source only for the first request to a Service.
-func (r *risks) publicationOf(svc *dataplane.Service, source func() result.Source) *publication {
-	host := r.networks[reach.Head].Host(svc)
-	if r.published[host] == nil {
-		r.published[host] = &publication{
-			service: svc, source: source(), hosts: sets.New[string](), guards: map[string]guard{}, servers: sets.New[appPort](),
-		}
+// problem returns the start of the warning for a publication of the head, or "" if the change exposes nothing that needs one.
+func (p *publication) problem(earlier []*publication, d *result.Diff) string {
+	var before []arrival
+	wasBroken := false
+	for _, old := range earlier {
+		before = append(before, old.arrivals...)
+		wasBroken = wasBroken || old.isBroken
 	}
-	return r.published[host]
-}
-
-func (p *publication) addGuard(r *dataplane.Request, needed guard) {
-	path, _, _ := strings.Cut(r.Path, "?")
-	request := reach.MethodOf(r) + " " + cmp.Or(path, "/")
-	if weakest, isKnown := p.guards[request]; !isKnown || needed < weakest {
-		p.guards[request] = needed
-	}
-}
-
-// isOutsideEntry is false for a gateway that only a ClusterIP Service selects, unless an Ingress leads to that Service.
-func isOutsideEntry(n *dataplane.Network, gateway *dataplane.Pod, entry dataplane.Entry) bool {
-	isFront := func(rule *dataplane.IngressRule) bool {
-		return rule.Object.Namespace == entry.Namespace && rule.Backend == entry.Service
-	}
-	return entry.Exposure > dataplane.ClusterOnly || entry.PodAddress || gateway.Placeholder() || slices.ContainsFunc(n.IngressRules(),
-		isFront)
-}
-
-// guardOf accepts a nil gateway.
-func guardOf(r *dataplane.Request, p *dataplane.Path, gateway *dataplane.Pod) guard {
-	hasHeader := slices.ContainsFunc(slices.Collect(maps.Keys(r.Header)), func(name string) bool { return name != "Host" })
-	switch summary := reach.Summarize([]dataplane.Path{*p}); {
-	case access.HasToken(r):
-		return guardToken
-	case r.Certificate:
-		return guardCertificate
-	case summary.Authorized > 0:
-		return guardAuthorizer
-	case len(summary.Filters) > 0:
-		return guardFilter
-	case r.Source.Address.IsValid() && r.Source.Address != calls.Caller:
-		return guardAddress
-	case hasHeader || strings.Contains(r.Path, "?"):
-		return guardHeader
-	case gateway != nil && gateway.Placeholder():
-		return guardUnknown
-	}
-	return unguarded
-}
-
-// firstOutsideRoutes warns of each Service that external clients had no route to. Another name for the same pods and port is
-// no new exposure, as with a renamed Service or a canary.
-func (r *risks) firstOutsideRoutes() (warnings []result.Warning) {
-	if len(r.published) == 0 {
-		return nil
-	}
-	hosts, servers := r.publishedInBase()
-	for _, host := range slices.Sorted(maps.Keys(r.published)) {
-		if p := r.published[host]; !p.isSuccessor && !hosts.Has(host) && !servers.HasAny(p.servers.UnsortedList()...) {
-			warnings = append(warnings, p.warning())
-		}
-	}
-	return warnings
-}
-
-// publishedInBase returns the hosts that gateways, Ingresses and load balancers lead to, and the pods behind them.
-// It covers only the namespaces of the published Services.
-func (r *risks) publishedInBase() (sets.Set[string], sets.Set[appPort]) {
-	base, namespaces := r.networks[reach.Base], sets.New[string]()
-	for _, p := range r.published {
-		namespaces.Insert(p.service.Namespace)
-	}
-	services := map[string]*dataplane.Service{}
-	hosts, servers := sets.New[string](), sets.New[appPort]()
-	add := func(svc *dataplane.Service, only int) {
-		hosts.Insert(base.Host(svc))
-		for _, pod := range base.Backends(svc) {
-			for i := range svc.Spec.Ports {
-				if port := &svc.Spec.Ports[i]; only == 0 || int(port.Port) == only {
-					servers.Insert(appPortOf(pod, dataplane.TargetPort(port, pod)))
-				}
-			}
-		}
-	}
-	for _, svc := range base.Services() {
-		if namespaces.Has(svc.Namespace) {
-			services[base.Host(svc)] = svc
-		}
-		if namespaces.Has(svc.Namespace) && svc.Exposure() > dataplane.ClusterOnly {
-			add(svc, 0)
-		}
-	}
-	for _, rule := range base.IngressRules() {
-		if svc := rule.Service(); svc != nil && namespaces.Has(svc.Namespace) {
-			add(svc, 0)
-		}
-	}
-	clusters := sets.New[string]()
-	isWanted := func(cluster string) bool { return services[envoy.ParseClusterName(cluster).Host] != nil }
-	for _, gateway := range r.outsideGateways() {
-		for entrance := range base.Analyzer.Entrances(base.Envoy(gateway, calls.Direct), isWanted) {
-			clusters.Insert(entrance.Clusters...)
-		}
-	}
-	for name := range clusters {
-		if cluster := envoy.ParseClusterName(name); isWanted(name) && strings.HasPrefix(name, "outbound|") { // not for AUTO_PASSTHROUGH
-			add(services[cluster.Host], cluster.Port)
-		}
-	}
-	return hosts, servers
-}
-
-// outsideGateways returns one pod of each gateway of the base that external clients can reach.
-func (r *risks) outsideGateways() (gateways []*dataplane.Pod) {
-	base := r.networks[reach.Base]
-	for _, client := range r.comparison.Clients {
-		pod := client.Pods[reach.Base]
-		if client.Kind != reach.GatewayClient || pod == nil {
-			continue
-		}
-		isOutside := func(point dataplane.EntryPoint) bool { return isOutsideEntry(base, pod, point.Entry) }
-		if base.UsesPodAddress(pod) || slices.ContainsFunc(base.EntryPoints(pod), isOutside) {
-			gateways = append(gateways, pod)
-		}
-	}
-	return gateways
-}
-
-func (p *publication) warning() result.Warning {
-	guards := slices.Collect(maps.Values(p.guards))
-	condition := guardTexts[slices.Min(guards)]
-	if slices.Min(guards) <= guardUnknown && slices.Max(guards) == guardToken {
-		condition = "and only some requests need a token"
-	}
-	w := result.Warning{Code: result.WarnFirstOutsideRoute, Source: p.source}
-	w.Message.Problem = p.service.Namespace + "/" + p.service.Name + " becomes reachable from outside the cluster, " + condition
+	name := p.service.Namespace + "/" + p.service.Name
+	isOpened := len(before) == 0 && !wasBroken || len(before) > 0 && isWeaker(p.arrivals, before)
+	gainsBypass := hasBypass(p.arrivals) && !hasBypass(before)
+	isAdmitted := func(c result.CallChange) bool { return c.Host == p.callHost && c.Admitted() }
+	isStated := (p.wasDenied || len(before) > 0) && slices.ContainsFunc(d.Calls, isAdmitted)
 	switch {
-	case p.hosts.Len() > 0:
-		w.At = textui.Examples(sets.List(p.hosts), namedInWarning)
-	case p.isDirect && p.service.Exposure() == dataplane.NodePort:
-		w.At = "a port of every node"
-	case p.isDirect:
-		w.At = "its own load balancer"
-	case p.hasIngress:
-		w.At = "the address of its Ingress"
-	default:
-		w.At = "the gateway's address"
+	case len(p.arrivals) == 0:
+	case isOpened && (gainsBypass || !isStated):
+		return name + " becomes reachable from outside the cluster, " + p.condition()
+	case gainsBypass:
+		return name + " has a policy that external clients avoid " + withPort
 	}
-	w.Text = w.Message.Problem + ", at " + w.At + "."
-	return w
+	return ""
+}
+
+// addresses returns the host or, if the Service gets only some of its paths, the host with each of those.
+func (p *publication) addresses() (list []string) {
+	isGeneral := func(a arrival) bool { return a.path == rootPath || a.path == rootPath+calls.Anything }
+	if p.address != p.callHost || slices.ContainsFunc(p.arrivals, isGeneral) {
+		return []string{p.address}
+	}
+	paths := sets.New[string]()
+	for _, a := range p.arrivals {
+		paths.Insert(a.path)
+	}
+	for _, path := range sets.List(paths) { // a prefix sorts before the paths that start with it
+		if len(list) == 0 || !strings.HasPrefix(p.address+path, list[len(list)-1]) {
+			list = append(list, p.address+path)
+		}
+	}
+	return list
 }

@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
@@ -26,8 +27,8 @@ const namedInWarning = 3
 // Its sentences have no counts of pods, so that they are equal in all environments.
 type risks struct {
 	*Analysis
-	published map[string]*publication // by the host of the Service
-	captured  map[capturedPort]result.Source
+	changedHosts sets.Set[outsideHost] // with a changed request that now arrives
+	captured     map[capturedPort]result.Source
 }
 
 // capturedPort is a port on which a ServiceEntry receives the connections to other hosts.
@@ -38,14 +39,16 @@ type capturedPort struct {
 }
 
 func newRisks(a *Analysis) *risks {
-	return &risks{Analysis: a, published: map[string]*publication{}, captured: map[capturedPort]result.Source{}}
+	return &risks{Analysis: a, changedHosts: sets.New[outsideHost](), captured: map[capturedPort]result.Source{}}
 }
 
 // record takes a difference between the base and the head, before any rule dismisses it.
 func (r *risks) record(d *reach.Difference) {
 	switch d.Client.Kind {
 	case reach.GatewayClient, reach.ExternalClient:
-		r.recordPublished(d)
+		if !d.After.AlwaysFails() {
+			r.changedHosts.Insert(outsideHostOf(d.Destination))
+		}
 	case reach.Workload:
 		r.recordCapture(d)
 	default:
@@ -58,8 +61,7 @@ func (r *risks) warnings(ctx context.Context, d *result.Diff) []result.Warning {
 	if r == nil || !r.canCheckDeclarations() {
 		return nil
 	}
-	r.recordIngresses(ctx)
-	return slices.Concat(r.firstOutsideRoutes(), r.deniedImports(ctx, d), r.movedTargetPorts(), r.capturedPorts(d))
+	return slices.Concat(r.outsideRoutes(ctx, d), r.deniedImports(ctx, d), r.movedTargetPorts(), r.capturedPorts(d))
 }
 
 func riskWarning(code result.WarningCode, source result.Source, message effect.Message) result.Warning {

@@ -70,6 +70,16 @@ func (r *Rules) NamesPort(port int) (named bool) {
 	return named
 }
 
+// TestsHost reports whether a route or policy has a condition on the authority or the SNI.
+func (r *Rules) TestsHost() bool {
+	for set := range r.sets {
+		if len(set.hostTerms) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // hasPort reports whether an example for a host condition has a port.
 func (t *term) hasPort() bool {
 	return slices.ContainsFunc(t.values(), func(value any) bool { return strings.Contains(textOf(value), ":") })

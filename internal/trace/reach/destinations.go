@@ -31,6 +31,9 @@ type Destination struct {
 	AllowedPort bool
 	// Filtered and UnknownClass mark a scrape that might not happen as traced; see dataplane.SystemRequest.
 	Filtered, UnknownClass bool
+	// HasAvoidableRule marks a changed host of a gateway with a DENY or CUSTOM rule that a port in the Host header avoids.
+	// Differences sets it, and does not compare such requests.
+	HasAvoidableRule bool
 
 	client      *Client     // the only client, for a destination that is reached from outside
 	hostHeaders []string    // see Comparison.addHostHeaders

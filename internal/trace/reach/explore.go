@@ -19,6 +19,8 @@ type Trace struct {
 	NeedsToken bool
 	// TestsMethod reports that a rule for the request's path distinguishes methods.
 	TestsMethod bool
+
+	isAssumed bool // see assumeAllowed
 }
 
 // Requests traces the requests to the host and port of r that the routes and policies of one mesh
@@ -65,7 +67,8 @@ type explorer struct {
 	surveys        bool                                                                  // see Comparison.Survey
 	send           func(*dataplane.Network, dataplane.Request) ([]dataplane.Path, error) // nil means Network.Trace
 
-	ingress *dataplane.IngressRule // the first hop; can be nil
+	ingress  *dataplane.IngressRule // the first hop; can be nil
+	spelling portSpelling
 
 	hosts     orderedSet
 	hostRules []calls.RulesKey // whose hosts were added
@@ -73,6 +76,8 @@ type explorer struct {
 	suffixed  map[string]bool  // paths that were made by appending a suffix
 	expanded  map[uint64]bool  // digests of a proxy's rules together with the rewrites that precede it
 	portNamed bool             // a rule matches the current host with its port
+	testsHost bool             // a rule has a condition on the host
+	avoidable orderedSet       // the hosts with a rule that a port in the Host header avoids
 
 	succeeded    bool     // some request works in some mesh
 	foreignHosts []string // that the rules name, and that are not names of the destination
@@ -89,7 +94,8 @@ func (e *explorer) run(ctx context.Context) error {
 	for i := 0; i < len(e.hosts.list); i++ {
 		r.Host, e.portNamed = e.hosts.list[i], false
 		err := e.explorePaths(ctx, r)
-		if err == nil && e.portNamed && r.Authority() == r.Host {
+		needsPort := e.portNamed || e.spelling == exploresPort && e.avoidable.has[r.Host]
+		if err == nil && needsPort && r.Authority() == r.Host {
 			err = e.explorePaths(ctx, withPortInHost(r))
 		}
 		if errors.Is(err, errBudget) {
@@ -150,6 +156,7 @@ func (e *explorer) exploreDetails(ctx context.Context, first dataplane.Request) 
 		if key := decisionsOf(t); !decisions[key] {
 			decisions[key] = true
 			reached := e.learn(t)
+			e.tryPortInHost(t)
 			// A comparison omits forged addresses, because a client that can no longer forge one loses nothing.
 			forges := e.surveys && len(e.networks) == 1 && t.Request.Scheme.IsHTTP() && !choosesAddress(&t.Request)
 			variants, unobtainable := calls.Variants(t.Request.Call(), forges || choosesAddress(&t.Request), slices.Concat(reached...))
@@ -238,6 +245,7 @@ func (e *explorer) learnRules(r *dataplane.Request, rules *calls.Rules, earlier 
 		e.limited(TooManyAlternatives)
 	}
 	e.portNamed = e.portNamed || len(e.networks) > 1 && !e.surveys && rules.NamesPort(r.Port)
+	e.testsHost = e.testsHost || rules.TestsHost()
 	if e.learnHosts(rules); anyPath {
 		for _, path := range rules.Paths() {
 			e.addOriginalPaths(path, earlier)

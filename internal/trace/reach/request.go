@@ -129,7 +129,7 @@ func succeeds(paths []dataplane.Path) bool {
 // assumeAllowed returns a trace in which the requests that a policy denies are delivered instead.
 // Failures before that policy then still appear as differences.
 func assumeAllowed(t *Trace) *Trace {
-	assumed := &Trace{Request: t.Request}
+	assumed := &Trace{Request: t.Request, isAssumed: true}
 	for _, paths := range t.Paths {
 		paths = slices.Clone(paths)
 		for i := range paths {

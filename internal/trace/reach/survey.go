@@ -103,10 +103,34 @@ func (c *Comparison) survey(ctx context.Context, d *Destination, g *Group) (*exp
 	e := &explorer{networks: c.Networks[:], sources: g.Client.Sources[:], destination: d, budget: c.options.Budget, surveys: true}
 	if c.single {
 		e.networks = e.networks[:1]
+		e.spelling = exploresPort
 	}
 	e.visit = func(t *Trace) { g.Traces = append(g.Traces, t) }
 	e.limited = func(limit Limit) { c.addGap(Gap{limit, d.Name(), d.Request.Port}) }
 	return e, e.run(ctx)
+}
+
+// OutsideDestinations returns the destinations of gateways and exposed Services. Call it after Differences.
+func (c *Comparison) OutsideDestinations() []*Destination {
+	return slices.DeleteFunc(slices.Clone(c.destinations), func(d *Destination) bool {
+		return d.client == nil || d.client.Kind != GatewayClient && d.client.Kind != ExternalClient
+	})
+}
+
+// OutsideRequests traces the requests to one of OutsideDestinations in both meshes, whether or not their outcome differs.
+// If the search reaches a limit, it returns the requests that it has found.
+func (c *Comparison) OutsideRequests(ctx context.Context, d *Destination) (traces []*Trace) {
+	e := explorer{
+		networks: c.Networks[:], sources: d.client.Sources[:], destination: d, budget: c.options.Budget, spelling: exploresPort,
+		limited: func(Limit) {}, // Differences has reported it
+	}
+	e.visit = func(t *Trace) {
+		if !t.isAssumed {
+			traces = append(traces, t)
+		}
+	}
+	_ = e.run(ctx) // the caller checks the context
+	return traces
 }
 
 // Neighbors returns the paths whose outcomes show whether a rule for a path also matches what follows it.
