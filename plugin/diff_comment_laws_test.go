@@ -1,6 +1,7 @@
 package plugin_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -13,73 +14,20 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 )
 
-// serviceEdits return the manifests of one service before and after an edit. Each service is in the namespace of bookService.
-var serviceEdits = []func(name string) (before, after string){
-	func(name string) (string, string) { // the Service is removed
-		return bookService(name, "localhost"), ""
-	},
-	func(name string) (string, string) { // a policy denies everything
-		return bookService(name, "localhost"), bookService(name, "localhost") + closingPolicy(name)
-	},
-	func(name string) (string, string) { // that policy is removed
-		return bookService(name, "localhost") + closingPolicy(name), bookService(name, "localhost")
-	},
-	func(name string) (string, string) { // a new dependency is misspelled
-		return bookService(name, "localhost"), bookService(name, "no"+name+".books")
-	},
-	func(name string) (string, string) { // a route names an undefined subset
-		return bookService(name, "localhost"), bookService(name, "localhost") + routeTo(name, "subset: v9", "1s")
-	},
-	func(name string) (string, string) { // a timeout changes
-		return bookService(name, "localhost") + routeTo(name, "", "1s"), bookService(name, "localhost") + routeTo(name, "", "9s")
-	},
-	func(name string) (string, string) { // every proxy grows
-		var hosts []string
-		for i := range 25 {
-			hosts = append(hosts, fmt.Sprintf("%s%d.example", name, i))
-		}
-		return "", meshtest.Object("ServiceEntry", "books/"+name, "hosts: ["+strings.Join(hosts, ", ")+"]",
-			"resolution: DNS, ports: [{number: 443, name: tls, protocol: TLS}]")
-	},
-	func(name string) (string, string) { // a manifest is invalid
-		return "", meshtest.Object("VirtualService", "books/"+name, "hosts: 7")
-	},
-}
-
-func closingPolicy(app string) string {
-	return meshtest.Object("AuthorizationPolicy", "books/"+app, "selector: {matchLabels: {app: "+app+"}}")
-}
-
-func routeTo(host, subset, timeout string) string {
-	return meshtest.Object("VirtualService", "books/"+host,
-		"hosts: ["+host+"], http: [{timeout: "+timeout+", route: [{destination: {host: "+host+", "+subset+"}}]}]")
-}
-
-var commentEnvironments = []string{"dev", "prod", "staging"}
-
 // generatedChange returns two revisions with up to ten edits, each in all environments or in one.
 // The environments differ in their numbers of pods. If copied is set, an environment "zone" has the same files as that one.
 func generatedChange(seed uint64, copied string) []repository {
 	random := rand.New(rand.NewPCG(seed, 1))
-	settings := "fail-on: [lost, unreachable, size>50kB]\nenvironments:\n"
-	base := repository{"shared/namespace.yaml": meshtest.Namespaces("books")}
-	for i, name := range commentEnvironments {
-		settings += fmt.Sprintf("  %s: {filename: [shared, %[1]s]}\n", name)
-		base[name+"/clients.yaml"] = meshtest.Workload{Name: "books/reader", Replicas: 1 + 2*i}.String()
-	}
+	settings := commentSettings
 	if copied != "" {
 		settings += "  zone: {filename: [shared, " + copied + "]}\n"
 	}
-	base[".mesh-audit.yaml"] = settings
-	head := repository{}
+	var edits []placedEdit
 	for i := range 2 + random.IntN(9) {
-		name := fmt.Sprintf("app%c", 'a'+i)
 		directory := slices.Concat(commentEnvironments, []string{"shared", "shared", "shared"})[random.IntN(6)]
-		before, after := serviceEdits[random.IntN(len(serviceEdits))](name)
-		base[directory+"/"+name+".yaml"] = "# " + name + "\n" + before
-		head[directory+"/"+name+".yaml"] = "# " + name + "\n" + after
+		edits = append(edits, placedEdit{directory, fmt.Sprintf("app%c", 'a'+i), serviceEdits[random.IntN(len(serviceEdits))]})
 	}
-	return []repository{base, base.with(head)}
+	return libraryChange(settings, edits...)
 }
 
 func lastCommitReport(t *testing.T, format string, args ...string) string {
@@ -99,6 +47,8 @@ var (
 	unescaped   = strings.NewReplacer(`\`, "", "&gt;", ">")
 )
 
+// TestCommentLaws checks on generated changes that no edit or environment hides a risk, that each statement is true when its
+// requests are traced again, that each line holds in each environment that it names, and that a comment is short.
 func TestCommentLaws(t *testing.T) {
 	for seed := range meshtest.Seeds(8, 60) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -110,6 +60,13 @@ func TestCommentLaws(t *testing.T) {
 			}
 			for _, environment := range append([]*result.Diff{d}, d.OtherEnvironments...) {
 				checkReasonsAreVisible(t, comment, environment)
+				checkRisksAreNamed(t, comment, environment)
+			}
+			complete := statementsOf(lastCommitReport(t, "markdown", "--all"), commentEnvironments)
+			for _, name := range commentEnvironments {
+				alone := statementsOf(lastCommitReport(t, "markdown", "--all", "--environment", name), []string{name})
+				checkLinesHoldAlone(t, name, complete[name], alone[name])
+				checkStatementsAreTrue(t, name, complete[name])
 			}
 			checkFigures(t, comment, lastCommitReport(t, "text"), d)
 			if words := len(strings.Fields(patchPart.ReplaceAllString(comment, ""))); words > 600 {
@@ -150,12 +107,116 @@ func checkReasonsAreVisible(t *testing.T, comment string, d *result.Diff) {
 	}
 	for _, c := range d.Proven().Calls {
 		host := regexp.QuoteMeta(strings.TrimSuffix(c.Host, ".svc.cluster.local"))
-		switch c.Fate {
-		case result.CallFails:
+		switch {
+		case c.Fate == result.CallFails && len(c.KnownClients) == 0: // these share one finding, which counts its hosts
+			want("BREAKING", host+`|more hosts`)
+		case c.Fate == result.CallFails:
 			want("BREAKING", host)
-		case result.CallUnreachable:
+		case c.Fate == result.CallUnreachable:
 			want("(FAILED|BREAKING)", host)
+		}
+	}
+}
+
+// checkRisksAreNamed looks outside the folds for each known client's outage, each host with opened access and each new public host.
+func checkRisksAreNamed(t *testing.T, comment string, d *result.Diff) {
+	t.Helper()
+	visible := foldedPart.ReplaceAllString(comment, "")
+	for _, c := range d.Calls {
+		isOutage := c.Fate == result.CallFails && len(c.KnownClients) > 0
+		isPublished := c.Fate == result.CallWorks && c.From.Kind == result.Router && strings.HasSuffix(c.Host, ".example.com")
+		host := strings.TrimSuffix(c.Host, ".svc.cluster.local")
+		if (isOutage || isPublished || c.Admitted()) && !strings.Contains(visible, host) {
+			t.Errorf("%s: no visible line names %s", d.Environment, host)
+		}
+	}
+}
+
+var (
+	statementLine = regexp.MustCompile(`^(?:- )?(?:((?:dev|prod|staging)(?:, \w+)*): )?(.*)`)
+	// hasFigures matches the lines that have a part for each environment, and the counts of proxies.
+	hasFigures = regexp.MustCompile(`(?i)\bin (dev|prod|staging)\b|also applies|no difference|no new failures|configuration of`)
+)
+
+// statementsOf returns the headlines and notes of a comment by environment. Each headline is followed by its Cause and Next.
+func statementsOf(comment string, environments []string) map[string][]string {
+	statements := map[string][]string{}
+	findings, _, _ := strings.Cut(proxyPart.ReplaceAllString(unescaped.Replace(comment), ""), "<details")
+	owners := environments
+	for line := range strings.Lines(patchPart.ReplaceAllString(findings, "")) {
+		isExplanation := strings.HasPrefix(line, "**Cause:") || strings.HasPrefix(line, "**Next:")
+		if !strings.HasPrefix(line, "**") && !strings.HasPrefix(line, "- ") {
+			continue
+		}
+		parts := statementLine.FindStringSubmatch(strings.ReplaceAll(line, "**", ""))
+		isAccessRow := strings.HasPrefix(line, "- app")
+		switch {
+		case isExplanation, isAccessRow:
+		case parts[1] == "":
+			owners = environments
 		default:
+			owners = strings.Split(parts[1], ", ")
+		}
+		for _, name := range owners {
+			statements[name] = append(statements[name], parts[2])
+		}
+	}
+	return statements
+}
+
+// checkLinesHoldAlone compares the lines that name an environment with the comment for only that environment.
+func checkLinesHoldAlone(t *testing.T, name string, lines, alone []string) {
+	t.Helper()
+	text := strings.ToLower(strings.Join(alone, "\n"))
+	for _, line := range lines {
+		// A note lists the files of all its environments, and a cause all documents with the same error.
+		statement, _, _ := strings.Cut(strings.TrimSuffix(line, "."), " (shared/")
+		statement = filesOfLine.ReplaceAllString(statement, "")
+		isCause := strings.HasPrefix(line, "Cause:") && (strings.Contains(line, "; ") || strings.Contains(line, "same as above"))
+		if !isCause && !hasFigures.MatchString(line) && !strings.Contains(text, strings.ToLower(statement)) {
+			t.Errorf("%s alone lacks %q:\n%s", name, line, strings.Join(alone, "\n"))
+		}
+	}
+}
+
+var (
+	filesOfLine    = regexp.MustCompile(` \((dev|prod|staging)/[^)]*\)$`)
+	outageClaim    = regexp.MustCompile(`requests to (\S+) \(used by (\S+)\) will fail:? \(?(\d+)`)
+	accessClaim    = regexp.MustCompile(`ccess to (.+) is opened to (books/\w+(?:, books/\w+)*)(, now allowed: GET /status)?`)
+	reroutingClaim = regexp.MustCompile(`equests to (\S+)(?: with header (\S+: \S+))? will go to a different service: ([^:]+)`)
+)
+
+// checkStatementsAreTrue traces the requests of each statement again with explain, for each client that it names.
+func checkStatementsAreTrue(t *testing.T, environment string, lines []string) {
+	t.Helper()
+	trace := func(client, target string, args ...string) result.Outcome {
+		args = append(args, "-f", "shared", "-f", environment, "-o", "json")
+		_, out, errs := run(t, append([]string{"explain", client, "http://" + target}, args...)...)
+		var e result.Explanation
+		if err := json.Unmarshal([]byte(out), &e); err != nil {
+			t.Fatalf("explain %s %s: %v\n%s", client, target, err, errs)
+		}
+		return e.Outcome
+	}
+	for _, line := range lines {
+		holds := true
+		if m := outageClaim.FindStringSubmatch(line); m != nil {
+			holds = fmt.Sprint(trace(m[2], m[1]).Status) == m[3]
+		}
+		if m := reroutingClaim.FindStringSubmatch(line); m != nil {
+			backends := trace("books/reader", m[1], "-H", cmp.Or(m[2], "accept: */*")).AnsweredBy
+			holds = len(backends) == 1 && strings.HasPrefix(backends[0].Service, m[3]+".")
+		}
+		if m := accessClaim.FindStringSubmatch(line); m != nil {
+			for host := range strings.SplitSeq(m[1], ", ") {
+				for client := range strings.SplitSeq(m[2], ", ") {
+					exceedsLimit := m[3] != "" && trace(client, host+"/orders", "-X", "DELETE").Works
+					holds = holds && trace(client, host+"/status").Works && !exceedsLimit
+				}
+			}
+		}
+		if !holds {
+			t.Errorf("%s: explain contradicts %q", environment, line)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
-// describeDiff runs a diff command. It returns the verdict, one line for each changed request and
+// describeDiff runs a diff command. It returns one line for each changed request and
 // then the text report. The lines let tests of the analysis match a request, its client, both
 // outcomes and the cause with one pattern, whatever the layout of the report:
 //
@@ -26,7 +26,6 @@ func describeDiff(t *testing.T, args ...string) (status int, description, stderr
 		t.Fatalf("exit code %d: %v\n%s", status, err, stderr)
 	}
 	var text strings.Builder
-	text.WriteString(report.Verdict(d) + "\n")
 	for i := range d.Calls {
 		c := &d.Calls[i]
 		fmt.Fprintf(&text, "[%s] %s %s %s → %s because %s\n",

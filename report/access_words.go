@@ -18,22 +18,6 @@ const (
 	unlimited     = int(^uint(0) >> 1)
 )
 
-func mapped[T, R any](items []T, convert func(T) R) []R {
-	results := make([]R, len(items))
-	for i, item := range items {
-		results[i] = convert(item)
-	}
-	return results
-}
-
-// listText joins the first items, and counts the rest.
-func listText(items []string, most int) string {
-	if len(items) <= most {
-		return strings.Join(items, ", ")
-	}
-	return strings.Join(items[:most], ", ") + " and " + withCommas(len(items)-most) + " more"
-}
-
 // targetText names a destination. If short is set, a Service is NAME.NAMESPACE.
 func targetText(t result.AccessTarget, short bool) string {
 	host := t.Host

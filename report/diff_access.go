@@ -135,11 +135,11 @@ func (v *diffView) exampleNotes(it *item) []textui.Note {
 	if first.Fate == result.CallWorks {
 		outcome = textui.Note{Label: "before", Text: withFlagName(first.Before.Text) + " for the requests that are now allowed"}
 	}
-	return slices.Concat(knownClientNotes(it.calls, namedClients), []textui.Note{outcome}, v.explanationNotes(first), otherRootCauses(it))
+	return slices.Concat(knownClientNotes(it.calls, namedClients), []textui.Note{outcome}, v.explanationNotes(first), v.otherRootCauses(it))
 }
 
 // otherRootCauses has one note for each kind of root cause that the item's first request lacks, because each needs its own fix.
-func otherRootCauses(it *item) (notes []textui.Note) {
+func (v *diffView) otherRootCauses(it *item) (notes []textui.Note) {
 	isStated := map[string]bool{}
 	for position, c := range it.calls {
 		i := slices.IndexFunc(c.Why, isRootCause)
@@ -148,7 +148,7 @@ func otherRootCauses(it *item) (notes []textui.Note) {
 		}
 		isStated[c.Why[i].Word] = true
 		if position > 0 {
-			notes = append(notes, textui.Note{Label: detailLabel, Text: causeText(c.Why[i])})
+			notes = append(notes, textui.Note{Label: detailLabel, Text: v.causeText(c.Why[i])})
 		}
 	}
 	return notes

@@ -11,10 +11,10 @@ import (
 const guessedNamespaceStep = "Some manifests have no namespace, so mesh-audit assumes default. Specify another one with -n."
 
 // missingEntryStep names the NetworkPolicies or the Gateway that block a request, and what each lacks. It can return "".
-func missingEntryStep(c *result.CallChange) string {
+func (v *diffView) missingEntryStep(c *result.CallChange) string {
 	var steps []string
 	for _, blocker := range c.Why {
-		object := refText(cmp.Or(blocker.Requires, blocker.Object))
+		object := v.refText(cmp.Or(blocker.Requires, blocker.Object))
 		switch {
 		case blocker.Missing == "" || blocker.Word == result.CauseStaleRoute:
 		case c.HasGuessedNamespace && blocker.Missing != c.Host: // the entry might name that namespace
@@ -41,7 +41,7 @@ func lacksOnlyRule(c *result.CallChange) bool {
 
 // blockerFix returns the edits that some new failures lack. It returns "" if the change itself is the likelier mistake.
 func (v *diffView) blockerFix(calls []*result.CallChange) string {
-	if step := staleRouteStep(calls); step != "" {
+	if step := v.staleRouteStep(calls); step != "" {
 		return step + " Otherwise, " + lowerFirst(v.editFix(calls))
 	}
 	if former := formerClientsOf(calls); len(former) > 0 && !slices.ContainsFunc(calls, mayStillBeSent) {
@@ -53,10 +53,10 @@ func (v *diffView) blockerFix(calls []*result.CallChange) string {
 		if !hasKnownClient(c) && c.From.Kind != result.Router {
 			continue // an example client is no reason to open anything
 		}
-		if missingEntryStep(c) == "" || v.editsBlocker(c) {
+		if v.missingEntryStep(c) == "" || v.editsBlocker(c) {
 			return ""
 		}
-		steps = append(steps, missingEntryStep(c))
+		steps = append(steps, v.missingEntryStep(c))
 	}
 	steps = distinct(steps)
 	if len(steps) == 0 || len(steps) > namedHosts {
@@ -74,13 +74,13 @@ func (v *diffView) editsBlocker(c *result.CallChange) bool {
 }
 
 // staleRouteStep names the routes to the Services that the change removes or renames. It can return "".
-func staleRouteStep(calls []*result.CallChange) string {
+func (v *diffView) staleRouteStep(calls []*result.CallChange) string {
 	routes := slices.Concat(mapped(calls, func(c *result.CallChange) []result.Cause { return c.Why })...)
 	routes = slices.DeleteFunc(routes, func(route result.Cause) bool { return route.Word != result.CauseStaleRoute })
 	var steps []string
 	for _, toService := range groupBy(routes, func(route result.Cause) string { return route.MissingHost }) {
 		name, _, _ := strings.Cut(toService[0].MissingHost, ".")
-		objects := listText(distinct(mapped(toService, func(route result.Cause) string { return refText(route.Object) })), namedClients)
+		objects := listText(distinct(mapped(toService, func(route result.Cause) string { return v.refText(route.Object) })), namedClients)
 		if successor := toService[0].Missing; successor != "" {
 			steps = append(steps, "Replace "+name+" with "+successor+" in "+objects+".")
 		} else {

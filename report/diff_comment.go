@@ -2,9 +2,10 @@ package report
 
 import (
 	"io"
-	"regexp"
 	"slices"
 	"strings"
+
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
@@ -20,40 +21,43 @@ const (
 
 // DiffMarkdown writes a comment for a pull request: what happens to requests, why, and what to edit.
 func DiffMarkdown(out io.Writer, d *result.Diff) error {
-	l := listFindings(d)
+	l := listFindings(d, false)
 	l.notes = slices.DeleteFunc(l.notes, func(f *changeFinding) bool { return f.kind == assumptionNote })
-	limits := commentLimits{problems: visibleFindings, notes: visibleNotes, rows: commentRows, words: paragraphWords}
-	for wordsIn(newComment(l, limits).findings(false)) > findingWords && limits.showFewerFindings() {
+	limits := commentLimits{problems: visibleFindings, repeats: visibleRepeats, notes: visibleNotes, rows: commentRows, words: paragraphWords}
+	for newComment(l, limits).findings(false).words() > findingWords && limits.showFewerFindings() {
 	}
-	for wordsIn(newComment(l, limits).complete()) > commentWords && limits.showFewerRows() {
+	for newComment(l, limits).complete().words() > commentWords && limits.showFewerRows() {
 	}
 	return newComment(l, limits).complete().write(out, "diff")
 }
 
-// DiffMarkdownAll is like DiffMarkdown, but shows every finding, and adds the complete text report.
+// DiffMarkdownAll is like DiffMarkdown, but shows every finding, and adds the details of each environment.
 // It is never longer than GitHub allows.
 func DiffMarkdownAll(out io.Writer, d *result.Diff) error {
-	c := newComment(listFindings(d), commentLimits{problems: unlimited, notes: unlimited, rows: commentRows, words: unlimited}).complete()
+	limits := commentLimits{problems: unlimited, repeats: unlimited, notes: unlimited, rows: commentRows, words: unlimited}
+	c := newComment(listFindings(d, true), limits).complete()
 	var text strings.Builder
-	if err := Diff(&text, d, DiffOptions{All: true, Width: commandWidth}); err != nil {
-		return err
-	}
+	printDetails(textui.New(&text, commandWidth, false), d, DiffOptions{All: true})
 	lines := text.String()
 	if room := max(0, c.left-markdownTail); len(lines) > room {
 		end := strings.LastIndexByte(lines[:room], '\n') + 1
 		c.dropped += strings.Count(lines[end:], "\n")
 		lines = lines[:end]
 	}
-	c.unfold("Complete report", []string{fenced("text", lines)})
+	if lines != "" {
+		c.unfold("Complete report", []string{fenced("text", lines)})
+	}
 	return c.write(out, "diff")
 }
 
 // commentLimits say how many items of each kind a comment shows, and how many words of each paragraph.
-type commentLimits struct{ problems, notes, rows, words int }
+type commentLimits struct{ problems, repeats, notes, rows, words int }
 
 // showFewerFindings returns false if nothing more can be omitted. Whatever it omits is counted.
 func (c *commentLimits) showFewerFindings() bool {
 	switch {
+	case c.repeats > 1:
+		c.repeats--
 	case c.notes > c.problems:
 		c.notes--
 	case c.problems > 1:
@@ -74,21 +78,20 @@ func (c *commentLimits) showFewerRows() bool {
 	return true
 }
 
-var patchBlock = regexp.MustCompile("(?ms)^```+diff\n.*?^```+$")
-
-func wordsIn(c *comment) int {
-	return len(strings.Fields(patchBlock.ReplaceAllString(c.text.String(), "")))
-}
+func (c *comment) words() int { return len(strings.Fields(c.text.String())) - c.patchWords }
 
 // comment prints the list of findings as Markdown.
 type comment struct {
 	*markdown
 	list   *findingList
 	limits commentLimits
+
+	patchWords int
+	explained  []*changeFinding // whose causes the comment has
 }
 
 func newComment(l *findingList, limits commentLimits) *comment {
-	return &comment{&markdown{left: markdownLimit - markdownTail}, l, limits}
+	return &comment{markdown: &markdown{left: markdownLimit - markdownTail}, list: l, limits: limits}
 }
 
 func (c *comment) complete() *comment {
@@ -96,9 +99,10 @@ func (c *comment) complete() *comment {
 	c.findings(true)
 	for _, offer := range c.list.acceptOffers() {
 		if offer.isLikely {
-			c.add("\n" + plain(offer.acceptSentence()) + "\n\n" + commandBlock(offer.command))
+			c.add("\n" + plain(offer.sentence()) + "\n\n" + commandBlock(offer.command))
 		} else {
-			c.unfold(offer.accept, []string{plain(upperFirst(acceptInstruction)) + "\n\n" + commandBlock(offer.command)})
+			text := joinSentences(offer.outageText(), upperFirst(acceptInstruction))
+			c.unfold(offer.premise, []string{plain(text) + "\n\n" + commandBlock(offer.command)})
 		}
 	}
 	c.proxies()
@@ -110,7 +114,12 @@ func (c *comment) paragraph(text string) string {
 	if words := strings.Fields(text); len(words) > c.limits.words {
 		text = strings.Join(words[:c.limits.words], " ") + "…"
 	}
-	return strings.Join(mapped(strings.Split(text, " "), plain), " ") // plain shortens only a very long word
+	return escapeWords(text)
+}
+
+// escapeWords is like plain, but shortens only a very long word.
+func escapeWords(text string) string {
+	return strings.Join(mapped(strings.Split(text, " "), plain), " ")
 }
 
 // findings writes the problems, the patch and the notes.
@@ -120,29 +129,37 @@ func (c *comment) findings(namesEnvironments bool) *comment {
 		l = new(*l)
 		l.views = l.views[:1]
 	}
-	problems, omitted := split(l.problems, c.limits.problems)
+	problems, omitted := l.visibleProblems(c.limits.problems, c.limits.repeats)
 	for _, block := range blocksOf(problems) {
 		for i, f := range block {
 			c.headline(l, f)
+			if outages := f.unnamedOutages(); len(outages) > 0 {
+				c.add("\n" + escapeWords(outagesText(outages)) + "\n")
+			}
 			c.cause(block, i)
 			c.accessRows(f)
 		}
 		c.step(block[0].next)
 	}
 	if len(omitted) > 0 {
-		c.add("\n" + c.paragraph(l.omittedProblemsText(omitted)) + "\n")
+		c.add("\n" + escapeWords(l.omittedProblemsText(omitted)) + "\n")
 	}
 	c.repairs()
-	for _, f := range l.outcomes {
+	differing, unchanged := l.splitOutcomes()
+	for _, f := range differing {
 		c.headline(l, f)
-	}
-	if len(problems) == 0 {
-		if len(l.notes) == 0 && !l.outcomes[0].statesEdit {
-			c.cause(l.outcomes[:1], 0)
+		if f != l.first() {
+			continue
 		}
-		c.step(l.outcomes[0].next)
+		if len(l.notes) == 0 && !f.statesEdit {
+			c.cause(findingBlock{f}, 0)
+		}
+		c.step(f.next)
 	}
 	c.notes(l)
+	for _, f := range unchanged {
+		c.headline(l, f)
+	}
 	c.examples(problems)
 	return c
 }
@@ -161,16 +178,17 @@ func (c *comment) cause(block findingBlock, i int) {
 	if label == "" {
 		return
 	}
-	if text != "" && !c.isFirst(text) {
+	if text != "" && slices.ContainsFunc(c.explained, block[i].hasCausesOf) {
 		text = "The same as above."
 	}
+	c.explained = append(c.explained, block[i])
 	for _, note := range block[i].details {
 		if note.Label == afterLabel {
 			note.Text = "the result is " + note.Text
 		}
 		text = strings.TrimPrefix(endSentence(text)+" "+textui.Sentence(note.Text), ". ")
 	}
-	if f := block[i]; f.evidence.Text != "" && isObserved(f.view.ranked[0]) { // a reader cannot find this client in the manifests
+	if f := block[i]; f.evidence.Text != "" && isObserved(f.requests[0]) { // a reader cannot find this client in the manifests
 		text = strings.TrimPrefix(endSentence(text)+" "+endSentence(f.evidence.Text), ". ")
 	}
 	if text != "" {
@@ -188,7 +206,7 @@ func (c *comment) accessRows(f *changeFinding) {
 		return
 	}
 	v := f.view
-	rows, rest := split(v.changedAccess(v.ranked), namedClients)
+	rows, rest := split(v.changedAccess(f.requests), namedClients)
 	for i, row := range rows {
 		text := targetText(row.AccessTarget, true) + " from " + v.clientNames(v.callsOf(row)) + ": " + v.accessSummary(row, namedRequests)
 		if i == len(rows)-1 && len(rest) > 0 {
@@ -236,7 +254,11 @@ func (c *comment) repairs() {
 	if patch, command := c.list.patch(); patch != "" {
 		var block strings.Builder
 		textui.New(&block, 0, false).Patch(patch)
-		c.add("\n" + fenced("diff", block.String()))
+		text := fenced("diff", block.String())
+		if len(text) < c.left {
+			c.patchWords = len(strings.Fields(text))
+		}
+		c.add("\n" + text)
 		if command != "" {
 			c.add("\n" + commandBlock(command))
 		}
@@ -266,7 +288,7 @@ func (c *comment) notes(l *findingList) {
 		c.add(listStart(i) + "- " + text + "\n")
 	}
 	if len(omitted) > 0 {
-		c.add(listStart(len(notes)) + "- " + c.paragraph(omittedNotesText(omitted)) + "\n")
+		c.add(listStart(len(notes)) + "- " + escapeWords(omittedNotesText(omitted)) + "\n")
 	}
 }
 
@@ -277,18 +299,20 @@ func (c *comment) examples(problems []*changeFinding) {
 		if !f.hasExamples {
 			continue
 		}
-		first := f.view.ranked[0]
+		first := f.requests[0]
 		var notes []textui.Note
 		if known := knownClientNotes([]*result.CallChange{first}, 1); len(first.KnownClients) > 0 && len(known) > 0 {
 			notes = known[:1]
 		}
-		if len(f.subjects) > 1 {
-			notes = append(notes, textui.Note{Label: "also", Text: listText(f.subjects[1:], diffTargets)})
+		_, others := split(f.subjects, 1)
+		visible, _ := split(f.unnamedOutages(), diffTargets)
+		if others = slices.DeleteFunc(slices.Clone(others), sets.New(visible...).Has); len(others) > 0 {
+			notes = append(notes, textui.Note{Label: "also", Text: listText(others, diffTargets)})
 		}
 		switch request := f.view.withoutInventedAddresses(requestText(&first.Call)); {
 		case !f.view.showsAsAccess(first):
 			entries = append(entries, "- "+code(request)+"\n"+noteList(notes))
-		case len(f.view.changedAccess(f.view.ranked)) > namedClients:
+		case len(f.view.changedAccess(f.requests)) > namedClients:
 			entries = append(entries, "- "+plain(listText(f.subjects, diffTargets))+"\n")
 		}
 	}

@@ -1,23 +1,25 @@
 package report
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 	"github.com/mesh-audit/mesh-audit/internal/resource/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 // reviewNotes returns what a reviewer should know about one environment, apart from its problems.
 func (v *diffView) reviewNotes(problems []*changeFinding) []*changeFinding {
-	notes := slices.Concat(v.accessNotes(), v.warningNotes(), v.alertNotes(problems), v.rolloutNotes(problems), v.lintNotes(problems),
+	notes := slices.Concat(v.accessNotes(), v.misnamedGatewayNotes(), v.warningNotes(), v.alertNotes(problems), v.rolloutNotes(problems), v.lintNotes(problems),
 		v.reroutingNotes(), v.acceptedNotes(), v.unknownNotes(problems))
 	if v.isBlockedByRequests() { // the rest can wait until the author has dealt with those
 		return notes
 	}
-	return slices.Concat(notes, v.newRouteNotes(), v.editNotes(), v.orderNotes(), v.unusedNotes(), v.limitationNotes())
+	return slices.Concat(notes, v.newRouteNotes(), v.editNotes(), v.orderNotes(), v.unusedNotes(), v.editedInputNotes(), v.limitationNotes())
 }
 
 // editedFiles returns the files of the edits that cause some requests to change.
@@ -63,22 +65,34 @@ func onlyDropsToken(row *result.AccessChange) bool {
 	return row.After.Access == result.AccessAll || permissionText(&anonymous, unlimited) == permissionText(&row.After, unlimited)
 }
 
+// sharedLimit describes what some newly allowed requests are limited to. It is empty unless that holds for every client and port.
+func (v *diffView) sharedLimit(calls []*result.CallChange) string {
+	if slices.ContainsFunc(calls, func(c *result.CallChange) bool { return !v.showsAsAccess(c) }) {
+		return ""
+	}
+	rows := slices.DeleteFunc(v.changedAccess(calls), func(row *result.AccessChange) bool { return row.Change != result.AccessGained })
+	if len(rows) == 0 {
+		return ""
+	}
+	first := rows[0]
+	differs := func(row *result.AccessChange) bool {
+		return !reflect.DeepEqual(row.After, first.After) || !reflect.DeepEqual(row.Before, first.Before)
+	}
+	switch {
+	case !slices.ContainsFunc(rows, func(row *result.AccessChange) bool { return !onlyDropsToken(row) }):
+		return "now without a JWT"
+	case slices.ContainsFunc(rows, differs), first.After.Access == result.AccessAll && len(first.After.Perhaps) == 0:
+		return ""
+	}
+	return v.accessSummary(first, namedClients)
+}
+
 // accessNotes has one line for all hosts that are opened to the same clients in the same way.
 func (v *diffView) accessNotes() (notes []*changeFinding) {
 	gain := func(calls []*result.CallChange) string {
 		text := " is opened to " + v.clientNames(calls)
-		var limits []string
-		for _, row := range v.changedAccess(calls) {
-			switch {
-			case row.Change != result.AccessGained:
-			case onlyDropsToken(row):
-				limits = append(limits, "now without a JWT")
-			case row.After.Access != result.AccessAll || len(row.After.Perhaps) > 0:
-				limits = append(limits, v.accessSummary(row, namedClients))
-			}
-		}
-		if len(limits) > 0 {
-			text += ", " + listText(distinct(limits), 1)
+		if limit := v.sharedLimit(calls); limit != "" {
+			text += ", " + limit
 		}
 		if calls[0].LostProtection != "" {
 			text += ": " + calls[0].LostProtection
@@ -90,7 +104,7 @@ func (v *diffView) accessNotes() (notes []*changeFinding) {
 		calls := slices.Concat(hosts...)
 		names := v.targetsOf(calls)
 		notes = append(notes, &changeFinding{
-			kind: accessNote, isAlert: true, subjects: names, causes: v.shortEdits(calls),
+			kind: accessNote, isAlert: true, subjects: names, places: v.shortEdits(calls),
 			text: "Access to " + listText(names, diffTargets) + gain(hosts[0]),
 		})
 	}
@@ -104,16 +118,16 @@ func (v *diffView) warningNotes() (notes []*changeFinding) {
 	}
 	showsLoss := v.hostsOf(hasFate(result.CallFails))+v.hostsOf(hasFate(result.CallPassedOn)) > 0
 	for _, w := range withoutUnchangedInputs(v.Diff).Warnings {
-		note := &changeFinding{kind: warningNote, label: "Warning:", text: w.Text, causes: []string{w.Source.String()}}
+		note := &changeFinding{kind: warningNote, label: plainWarningLabel, text: w.Text, places: []string{w.Source.String()}}
 		switch {
-		case w.Redundant && showsLoss:
+		case w.Redundant && showsLoss, w.Code == result.WarnFirstOutsideRoute && v.namesDoubtfulGateway(w.Source):
 			continue
 		case w.Code == result.WarnFirstOutsideRoute && w.At != "":
 			note = &changeFinding{kind: exposureNote, text: w.Message.Problem + ", at ", variants: []variant{{text: w.At}}}
-			note.causes = []string{w.Source.File}
+			note.places = []string{w.Source.File}
 			note.subjects = []string{w.At}
 		case w.Code != "": // it names its resource
-			note.causes = nil
+			note.places = nil
 			note.subjects = []string{v.nameAt(w.Source)}
 		}
 		notes = append(notes, note)
@@ -135,19 +149,20 @@ func (v *diffView) nameAt(source result.Source) string {
 	return source.File
 }
 
+const plainWarningLabel = "Warning:"
+
 const partialText = "only one namespace was read. Resources in other namespaces are missing."
 
 // alertNotes has the other effects that give a passing check the label WARNING.
 func (v *diffView) alertNotes(problems []*changeFinding) (notes []*changeFinding) {
 	add := func(text string, calls []*result.CallChange) {
-		note := &changeFinding{kind: warningNote, isAlert: true, text: upperFirst(text), causes: v.editedFiles(calls)}
+		note := &changeFinding{kind: warningNote, isAlert: true, text: upperFirst(text), places: v.editedFiles(calls)}
 		note.subjects = v.targetsOf(calls)
 		notes = append(notes, note)
 	}
-	isPassthrough := func(c *result.CallChange) bool {
-		return c.Fate == result.CallPassedOn && !slices.ContainsFunc(problems, func(f *changeFinding) bool { return f.covers(c) })
-	}
-	if calls := v.worstFirst(isPassthrough); len(calls) > 0 {
+	stated := sets.New(slices.Concat(mapped(problems, func(f *changeFinding) []*result.CallChange { return f.requests })...)...)
+	isUnstated := func(c *result.CallChange) bool { return c.Fate == result.CallPassedOn && !stated.Has(c) }
+	if calls := v.worstFirst(isUnstated); len(calls) > 0 {
 		add(v.passthroughText(calls)+", without mesh routing and mTLS", calls)
 	}
 	if text := v.withoutProxyText(); text != "" && !slices.ContainsFunc(problems, func(f *changeFinding) bool { return f.statesLostProxies }) {
@@ -168,11 +183,9 @@ func (v *diffView) alertNotes(problems []*changeFinding) (notes []*changeFinding
 	return notes
 }
 
-func (f *changeFinding) covers(c *result.CallChange) bool { return f.view != nil && f.view.included[c] }
-
 func (v *diffView) passthroughText(calls []*result.CallChange) string {
 	clients := v.clientNames(calls)
-	if known := distinct(mapped(knownClientsOf(calls), func(k result.KnownClient) string { return k.Client })); len(known) > 0 {
+	if known := knownClientNames(calls); len(known) > 0 {
 		clients = listText(known, namedClients)
 	}
 	return "requests to " + namedHostsText(groupBy(calls, hostOfCall)) + " will become passthrough traffic from " + clients
@@ -204,7 +217,7 @@ func (v *diffView) rolloutNotes(problems []*changeFinding) (notes []*changeFindi
 	add := func(topic string, texts statements) {
 		if len(texts) > 0 {
 			text := strings.TrimSuffix(texts.sentences(), ".")
-			notes = append(notes, &changeFinding{kind: rolloutNote, identity: topic, variants: []variant{{text: text}}})
+			notes = append(notes, &changeFinding{kind: rolloutNote, topic: topic, variants: []variant{{text: text}}})
 		}
 	}
 	add("moves", v.moveStatements())
@@ -236,7 +249,7 @@ func (v *diffView) lintNotes(problems []*changeFinding) (notes []*changeFinding)
 		}
 		notes = append(notes, &changeFinding{
 			kind: lintNote, isAlert: predictsFailure(*lint) && !v.statesFailure(), text: upperFirst(newFindingText(lint, 0)),
-			causes: []string{lint.Object.Source.String()}, subjects: []string{lint.Rule},
+			places: []string{lint.Object.Source.String()}, subjects: []string{lint.Rule},
 		})
 	}
 	return matchingFirst(notes, func(f *changeFinding) bool { return f.isAlert })
@@ -287,14 +300,14 @@ func (v *diffView) unknownNotes(problems []*changeFinding) (notes []*changeFindi
 		default:
 			note := &changeFinding{kind: warningNote, text: upperFirst(v.unknownText(r))}
 			if r.Kind == result.ReasonUnknownEffect {
-				note.causes = v.only(nil).inputTexts(v.unknown())
+				note.places = v.only(nil).inputTexts(v.unknown())
 			}
 			notes = append(notes, note)
 		}
 	}
 	for _, g := range livecluster.MergeForbidden(gaps) {
 		notes = append(notes, &changeFinding{
-			kind: warningNote, label: notAnalyzedHeading + ":", text: onSide(g.Side) + g.Text, causes: []string{locationOf(g.Object)},
+			kind: warningNote, label: notAnalyzedHeading + ":", text: onSide(g.Side) + g.Text, places: []string{locationOf(g.Object)},
 		})
 	}
 	return notes
@@ -309,21 +322,13 @@ func (v *diffView) limitationNotes() (notes []*changeFinding) {
 		if g.Kind == result.Assumed {
 			kind = assumptionNote
 		}
-		if !isAboutSizes {
+		if !isAboutSizes && g.Misnamed == nil {
 			notes = append(notes, &changeFinding{
-				kind: kind, label: upperFirst(gapLabels[g.Kind]), text: g.Text, causes: []string{locationOf(g.Object)},
+				kind: kind, label: upperFirst(gapLabels[g.Kind]), text: g.Text, places: []string{locationOf(g.Object)},
 			})
 		}
 	}
 	return notes
-}
-
-// noteStyle returns the emphasis of a note's label.
-func noteStyle(f *changeFinding) textui.Style {
-	if f.kind <= warningNote {
-		return textui.Warning
-	}
-	return textui.Plain
 }
 
 // isRestatement reports whether a limitation only says that an input was not analyzed, and a reason or warning already says so.
@@ -335,4 +340,9 @@ func (v *diffView) isRestatement(g result.Gap) bool {
 	name := resourceName(g.Object)
 	isReason := func(r result.DiffReason) bool { return hasMessage(r) && resourceName(r.Object) == name }
 	return effect.IsFailedDownload(g) || name != "" && slices.ContainsFunc(v.reasons, isReason)
+}
+
+// quietWarnings returns the warnings that can be missing from the notes.
+func (v *diffView) quietWarnings() []result.Warning {
+	return slices.DeleteFunc(slices.Clone(v.Warnings), func(w result.Warning) bool { return !w.Unchanged && !w.Redundant })
 }

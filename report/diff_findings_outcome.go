@@ -1,49 +1,43 @@
 package report
 
 import (
+	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 	"github.com/mesh-audit/mesh-audit/internal/results/reason"
 )
 
 const (
 	warningLabel  = "WARNING:"
 	acceptedLabel = "ACCEPTED:"
+	noDifference  = "no difference"
 )
 
 // outcome returns the result of an environment without a problem. If it is the only environment, it can count the proxies.
 func (v *diffView) outcome(notes []*changeFinding, isAlone bool) *changeFinding {
-	f := &changeFinding{kind: outcomeFinding, style: textui.Success, label: noNewFailures, next: v.nextStep()}
+	f := &changeFinding{kind: outcomeFinding, label: noNewFailures}
 	s := v.Summary
 	changes := s.Changed + s.IdleChanged + s.AssumedChanged + s.AssumedGatewaysChanged + s.ToAmbient + len(v.Calls) + len(v.RevisionMoves)
 	hasOtherProxies := s.Added+s.Removed+s.IdleAdded+s.IdleRemoved > 0
 	switch {
 	case len(v.accepted()) > 0:
 		f.label = acceptedLabel
-		f.text = v.acceptedText() + ". No other failures"
+		f.topic = v.acceptedText() + ". No other failures"
 	case slices.ContainsFunc(notes, func(note *changeFinding) bool { return note.isAlert }):
-		f.style = textui.Warning
 		f.label = warningLabel
-		f.text = "no new failures"
+		f.topic = "no new failures"
 	case changes == 0 && (isAlone || reason.IsSettled(v.Diff, reason.NoProxiesCode)):
-		f.style = textui.Plain
 		f.label = ""
-		f.text = strings.TrimSuffix(proxyCounts(v.Unaccepted()).sentences(), ".")
+		f.topic = cmp.Or(proxyCounts(v.Unaccepted()).sentences(), noDifference)
 	case changes == 0 && !hasOtherProxies:
-		f.style = textui.Plain
 		f.label = ""
-		f.text = "no difference"
+		f.topic = noDifference
 	}
-	if f.label == "" && f.text == "" {
-		f.text = "no difference"
+	f.word = func(v *diffView) wording {
+		cause, _ := v.only(v.worstFirst(func(*result.CallChange) bool { return true })).cause()
+		return wording{text: f.topic, causeTexts: []string{cause}, next: v.completeStep(nextStep{}, f, true)}
 	}
-	if cause, _ := v.only(v.worstFirst(func(*result.CallChange) bool { return true })).cause(); cause != "" {
-		f.causes = []string{cause}
-	}
-	f.identity = f.next.text
 	f.decides = v.Result == result.GateFailed // without conditions, any difference does
 	return f
 }
@@ -56,26 +50,43 @@ func (l *findingList) completeOutcomes() {
 		return
 	}
 	first := l.outcomes[0]
-	take := func(matches func(*changeFinding) bool) string {
-		i := slices.IndexFunc(l.notes, func(f *changeFinding) bool { return matches(f) && slices.Equal(f.environments, first.environments) })
-		if i < 0 {
-			return ""
-		}
-		note := *l.notes[i]
-		l.notes = slices.Delete(l.notes, i, i+1)
-		note.environments = l.differing // the headline names them
-		return strings.TrimSuffix(l.line(&note), ".")
-	}
 	if first.label == warningLabel {
-		if alert := take(func(f *changeFinding) bool { return f.isAlert }); alert != "" {
-			first.text = endSentence(lowerFirst(alert)) + " " + strings.TrimSuffix(noNewFailures, ".")
-			first.statesEdit = true
-		}
+		l.leadWithNote(func(f *changeFinding) bool { return f.isAlert })
 	}
-	if effect := take(func(f *changeFinding) bool { return f.kind == rolloutNote }); effect != "" {
-		first.text = strings.TrimPrefix(first.text+". "+effect, ". ")
+	if note := l.takeNote(func(f *changeFinding) bool { return f.kind == rolloutNote }); note != nil {
+		first.remarks = append(first.remarks, note.noteSentence())
 	}
 }
 
-// lowerFirst takes a sentence that starts with an English word.
-func lowerFirst(sentence string) string { return strings.ToLower(sentence[:1]) + sentence[1:] }
+// leadWithNote makes the first matching note the headline of a report without problems.
+func (l *findingList) leadWithNote(matches func(*changeFinding) bool) {
+	if note := l.takeNote(matches); note != nil {
+		first := l.outcomes[0]
+		first.label = warningLabel
+		first.text = lowerFirst(note.noteSentence())
+		first.remarks = slices.Insert(first.remarks, 0, noNewFailures)
+		first.statesEdit = true
+	}
+}
+
+// takeNote removes the first matching note that holds in the environments of the first outcome. It can return nil.
+func (l *findingList) takeNote(matches func(*changeFinding) bool) *changeFinding {
+	i := slices.IndexFunc(l.notes, func(f *changeFinding) bool {
+		return matches(f) && slices.Equal(f.environments, l.outcomes[0].environments)
+	})
+	if i < 0 {
+		return nil
+	}
+	note := l.notes[i]
+	l.notes = slices.Delete(l.notes, i, i+1)
+	return note
+}
+
+// splitOutcomes separates the environments without a difference, which follow the notes. The first line of a report stays first.
+func (l *findingList) splitOutcomes() (differing, same []*changeFinding) {
+	i := slices.IndexFunc(l.outcomes, func(f *changeFinding) bool { return f.isNoDifference() && f != l.first() })
+	if i < 0 {
+		return l.outcomes, nil
+	}
+	return split(l.outcomes, i)
+}

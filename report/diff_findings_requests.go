@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -31,7 +30,7 @@ func (v *diffView) only(calls []*result.CallChange) *diffView {
 // causeIDs is like causeKey, but ignores how the causes combine.
 func causeIDs(c *result.CallChange) string {
 	if isUnreachable(c) && len(c.Causes) == 0 {
-		return declarationText(c)
+		return declarationKey(c)
 	}
 	return fmt.Sprint(c.Causes, c.Unconfirmed)
 }
@@ -51,60 +50,132 @@ func (v *diffView) byCause(calls []*result.CallChange) [][]*result.CallChange {
 }
 
 // requestProblems has one finding for each cause of failing requests, and of routes and dependencies that do not work.
+// The failures without a known client are one finding, whatever their causes.
 func (v *diffView) requestProblems() (list []*changeFinding) {
 	isProven := v.ProvenCalls()
 	fails := func(c *result.CallChange) bool { return c.Fate == result.CallFails && (isProven == nil || isProven(c)) }
+	var unused [][]*result.CallChange
 	for _, calls := range v.byCause(v.worstFirst(func(c *result.CallChange) bool { return fails(c) || isUnreachable(c) })) {
-		part := v.only(calls)
-		texts := slices.Concat(part.failingStatements(), part.unreachableStatements())
-		f := part.requestProblem(breakingLabel, strings.TrimSuffix((&diffVerdict{label: breakingLabel, statements: texts}).text(), "."))
-		f.next.text = part.unreachableFix()
-		switch {
-		case slices.ContainsFunc(calls, fails):
-			f.next = part.failureStep()
-		case v.matchesCondition(unreachableCondition):
-			f.label = failedLabel
-		default:
-			f.label = warningLabel
-			f.decides = false
+		if lacksClients(calls) && !calls[0].Unconfirmed {
+			unused = append(unused, calls)
+		} else {
+			list = append(list, v.failureProblem(calls, true))
 		}
-		f.next = v.withOutsideStep(f.next)
-		list = append(list, f)
+	}
+	if len(unused) > 0 {
+		calls := slices.SortedStableFunc(slices.Values(slices.Concat(unused...)), v.compareImportance)
+		list = append(list, v.failureProblem(calls, len(unused) == 1))
 	}
 	return list
 }
 
-// requestProblem returns a finding for the requests of a part.
-func (v *diffView) requestProblem(label, text string) *changeFinding {
-	calls := v.ranked
+// lacksClients reports failures for which neither side of the change has a known client.
+func lacksClients(calls []*result.CallChange) bool {
+	return hasNoKnownClient(calls) && len(formerClientsOf(calls)) == 0 && !slices.ContainsFunc(calls, isUnreachable)
+}
+
+// isInUse reports a request that has a known client, or that comes from outside the cluster.
+func (v *diffView) isInUse(c *result.CallChange) bool {
+	return mayStillBeSent(c) || v.usesLoadBalancer(c) || isUnreachable(c) && c.Declaration.Kind == result.NewDependency
+}
+
+// usesLoadBalancer reports an external request that passes no gateway.
+func (v *diffView) usesLoadBalancer(c *result.CallChange) bool {
+	return slices.Contains(v.clients[c.ClientGroup].Patterns, result.ExternalClients)
+}
+
+// failureProblem has no details unless its requests have one cause, because the details describe the worst request.
+func (v *diffView) failureProblem(calls []*result.CallChange, hasOneCause bool) *changeFinding {
+	f := v.requestProblem(breakingLabel, calls)
+	isBreaking := slices.ContainsFunc(calls, hasFate(result.CallFails))
+	switch {
+	case isBreaking:
+	case v.matchesCondition(unreachableCondition):
+		f.label = failedLabel
+	default:
+		f.label = warningLabel
+		f.decides = false
+	}
+	f.word = func(v *diffView) wording {
+		part := v.only(calls)
+		w := part.requestWording(slices.Concat(part.failingStatements(), part.unreachableStatements()).afterLabel())
+		if !hasOneCause {
+			w.details = nil
+		}
+		w.next.text = part.unreachableFix()
+		if isBreaking {
+			w.next = part.failureStep()
+		}
+		w.next = v.withOutsideStep(w.next)
+		return w
+	}
+	return f
+}
+
+// requestProblem returns a finding for some requests, which must be in the order of worstFirst. It still needs its wording.
+func (v *diffView) requestProblem(label string, calls []*result.CallChange) *changeFinding {
 	first := calls[0]
-	f := &changeFinding{label: label, text: text, decides: true, view: v, subjects: v.targetsOf(calls)}
+	known := slices.DeleteFunc(slices.Clone(calls), func(c *result.CallChange) bool { return !v.isInUse(c) })
+	f := &changeFinding{
+		label: label, severity: otherFailure, decides: true, requests: calls, causes: refsOf(v.editsBehind(calls)),
+		blockers: mapped(first.Why, func(why result.Cause) result.Ref { return why.Object }),
+		subjects: v.targetsOf(calls), knownSubjects: v.targetsOf(known),
+		lacksClients: lacksClients(calls), isAcceptable: v.only(calls).isAcceptingLikely(),
+	}
+	if len(known) > 0 {
+		f.severity = knownOutage
+	}
+	if len(f.causes) == 0 && isUnreachable(first) {
+		f.causes = []result.Ref{first.Declaration.Object}
+		f.topic = cmp.Or(first.KnownClients...).Evidence
+	}
+	rows := v.changedAccess(calls)
+	isSimpleLoss := len(rows) == 0 || len(rows) == 1 && rows[0].Change == result.AccessLost
+	needsMoreThanPath := len(rows) == 0 && (len(first.Call.Headers) > 0 || first.Call.Client != "" || first.SeenRequest)
+	namesPath := strings.Contains(f.subjects[0], "/") && (first.Fate == result.CallFails || isUnreachable(first) && len(calls) == 1)
+	hidesPath := len(rows) == 0 && !isPlainRequest(first) && !namesPath
+	f.hasExamples = len(f.subjects) > 1 || !isSimpleLoss || needsMoreThanPath || hidesPath
+	return f
+}
+
+// editsBehind returns the changed inputs that cause some requests to change.
+func (v *diffView) editsBehind(calls []*result.CallChange) []*result.Input {
+	return slices.DeleteFunc(v.inputsByID(causeIDsOf(calls)), func(in *result.Input) bool { return in == nil })
+}
+
+func causeIDsOf(calls []*result.CallChange) []string {
+	return distinct(slices.Concat(mapped(calls, func(c *result.CallChange) []string { return c.Causes })...))
+}
+
+// refsOf skips nil.
+func refsOf(inputs []*result.Input) (refs []result.Ref) {
+	for _, in := range inputs {
+		if in != nil {
+			refs = append(refs, in.Ref())
+		}
+	}
+	return refs
+}
+
+// requestWording describes the causes and the clients of the requests of a part.
+func (v *diffView) requestWording(text string) wording {
+	first := v.ranked[0]
+	w := wording{text: text, evidence: v.evidenceOf(v.ranked)}
 	if v.showsAsAccess(first) && hasDetail(first) { // the detail names the rule, which says more than the edited fields
 		for _, id := range first.Causes {
 			v.told[id] = v.inputs[id] != nil && refName(v.inputs[id].Ref()) == refName(first.Why[0].Object)
 		}
 	}
-	switch ids := distinct(slices.Concat(mapped(calls, func(c *result.CallChange) []string { return c.Causes })...)); {
+	switch ids := causeIDsOf(v.ranked); {
 	case len(ids) == 0 && isUnreachable(first):
-		f.causes = []string{declarationText(first)}
+		w.causeTexts = []string{v.declarationText(first)}
 	case first.Unconfirmed:
-		f.causes = []string{v.editsText(ids, " or ")}
+		w.causeTexts = []string{v.editsText(ids, " or ")}
 	default:
-		f.causes = []string{v.editsText(ids, " and ")}
+		w.causeTexts = []string{v.editsText(ids, " and ")}
 	}
-	f.details = v.decidingNotes(first)
-	f.identity = fmt.Sprint(distinct(mapped(calls, func(c *result.CallChange) string { return string(c.After.Reason) })))
-	rows := v.changedAccess(calls)
-	isSimpleLoss := len(rows) == 0 || len(rows) == 1 && rows[0].Change == result.AccessLost
-	needsMoreThanPath := len(rows) == 0 && (len(first.Call.Headers) > 0 || first.Call.Client != "" || first.SeenRequest)
-	namesPath := strings.Contains(f.subjects[0], "/") && strings.Contains(text, f.subjects[0])
-	hidesPath := len(rows) == 0 && !isPlainRequest(first) && !namesPath
-	f.hasExamples = len(f.subjects) > 1 || !isSimpleLoss || needsMoreThanPath || hidesPath
-	f.evidence = v.evidenceOf(calls)
-	for _, row := range rows {
-		f.identity += accessChangeText(row, unlimited)
-	}
-	return f
+	w.details = v.decidingNotes(first)
+	return w
 }
 
 // evidenceOf says who sends the worst of some requests. It is empty if the headline or the cause does.
@@ -129,8 +200,7 @@ func (v *diffView) changedAccess(calls []*result.CallChange) (rows []*result.Acc
 			rows = append(rows, v.accessOf[c]...)
 		}
 	}
-	same := groupBy(rows, func(row *result.AccessChange) *result.AccessChange { return row })
-	return mapped(same, func(same []*result.AccessChange) *result.AccessChange { return same[0] })
+	return distinct(rows)
 }
 
 // editsText describes some changed inputs. Only a single one has its fields. Those in the same place share their location.
@@ -140,7 +210,7 @@ func (v *diffView) editsText(ids []string, conjunction string) string {
 	if len(inputs) < 2 || slices.ContainsFunc(inputs, func(in *result.Input) bool { return !isPlain(in) }) {
 		return v.because(inputs, conjunction)
 	}
-	named, others := split(inputs, namedClients)
+	named, others := split(inputs, v.named)
 	var texts []string
 	for _, alike := range groupBy(named, func(in *result.Input) result.Source { return v.cited(in).Ref().Source }) {
 		for _, in := range alike[:len(alike)-1] {
@@ -159,9 +229,9 @@ func (v *diffView) decidingNotes(c *result.CallChange) (notes []textui.Note) {
 	if hasDetail(c) {
 		notes = append(notes, textui.Note{Label: detailLabel, Text: v.decidingText(c, c.Why[0])})
 		if i := slices.IndexFunc(c.Why, isRootCause); i > 0 {
-			notes = append(notes, textui.Note{Label: detailLabel, Text: causeText(c.Why[i])})
+			notes = append(notes, textui.Note{Label: detailLabel, Text: v.causeText(c.Why[i])})
 		}
-		notes = append(notes, otherRootCauses(&item{v.ranked})...)
+		notes = append(notes, v.otherRootCauses(&item{v.ranked})...)
 	}
 	if text := v.lintExplanation(c); text != "" {
 		notes = slices.Insert(notes, 0, textui.Note{Label: detailLabel, Text: text})
@@ -174,7 +244,7 @@ func (v *diffView) decidingNotes(c *result.CallChange) (notes []textui.Note) {
 
 // lintExplanation returns a new lint finding on the cause, if nothing else explains the failure or knows the correction.
 func (v *diffView) lintExplanation(c *result.CallChange) string {
-	lacksStep := len(v.Repair) == 0 && missingEntryStep(c) == ""
+	lacksStep := len(v.Repair) == 0 && v.missingEntryStep(c) == ""
 	for i := range v.Findings.New {
 		lint := &v.Findings.New[i]
 		text := lint.Message + " (" + lint.Rule + ")"
@@ -205,7 +275,7 @@ func (v *diffView) decidingText(c *result.CallChange, why result.Cause) string {
 	if isRepaired || v.isCause(why.Object, c) {
 		why.Object.Source = result.Source{}
 	}
-	return causeText(why)
+	return v.causeText(why)
 }
 
 func (v *diffView) isCause(object result.Ref, c *result.CallChange) bool {
@@ -219,8 +289,7 @@ func (v *diffView) isStatedBy(problems []*changeFinding, lint *result.Finding) b
 		return isDeclaration || isAboutRequest(lint, c) || v.isCause(lint.Object, c) || v.isRepaired(result.Fix{Object: lint.Object})
 	}
 	return slices.ContainsFunc(problems, func(f *changeFinding) bool {
-		hasRequests := f.view != nil && f.view.isPart
-		return slices.Contains(f.lint, lint) || hasRequests && lint.Rule != ruleOfRejections && slices.ContainsFunc(f.view.ranked, concerns)
+		return slices.Contains(f.lint, lint) || lint.Rule != ruleOfRejections && slices.ContainsFunc(f.requests, concerns)
 	})
 }
 
@@ -228,154 +297,4 @@ func (v *diffView) isStatedBy(problems []*changeFinding, lint *result.Finding) b
 func isAboutRequest(f *result.Finding, c *result.CallChange) bool {
 	return slices.ContainsFunc(c.KnownClients, func(known result.KnownClient) bool { return refName(known.Object) == refName(f.Object) }) ||
 		slices.ContainsFunc(c.Why, func(cause result.Cause) bool { return refName(cause.Object) == refName(f.Object) })
-}
-
-// failingStatements name the hosts, the clients and the result of the requests that stop working.
-func (v *diffView) failingStatements() (s statements) {
-	narrows := v.narrowsAccess() // nothing shows that clients send the requests that are now denied
-	restricted := func(c *result.CallChange) bool { return c.Fate == result.CallFails && narrows && v.showsAsAccess(c) }
-	if hosts := v.byHost(func(c *result.CallChange) bool { return c.Fate == result.CallFails && !restricted(c) }); len(hosts) > 0 {
-		s.state("requests to " + firstHostsText(hosts, v.targetWithClients) + " will fail" + resultText(slices.Concat(hosts...)))
-	}
-	if hosts := v.byHost(restricted); len(hosts) > 0 {
-		s.state("policies restrict access to " + firstHostsText(hosts, shortHost) + resultText(slices.Concat(hosts...)))
-	}
-	return s
-}
-
-// unreachableStatements is like unreachable, but adds the clients and the result.
-func (v *diffView) unreachableStatements() (s statements) {
-	sameKind := func(c *result.CallChange) result.DeclarationKind { return c.Declaration.Kind }
-	for _, calls := range groupBy(v.worstFirst(isUnreachable), sameKind) {
-		text := v.only(calls).unreachable()[0]
-		if calls[0].Declaration.Kind == result.NewDependency {
-			if len(calls) == 1 {
-				text = "the new dependency on " + hostWithPort(calls) + " cannot be reached"
-			}
-			text += " from " + v.clientNames(calls)
-		}
-		s.state(text + resultText(calls))
-	}
-	return s
-}
-
-// firstHostsText names two hosts, or the worst of many.
-func firstHostsText(hosts [][]*result.CallChange, name func([]*result.CallChange) string) string {
-	if len(hosts) <= namedHosts {
-		return hostsText(hosts, name)
-	}
-	return name(hosts[0]) + " and " + withCommas(len(hosts)-1) + " more hosts"
-}
-
-// resultText ends a statement with the outcomes of the worst requests.
-func resultText(calls []*result.CallChange) string {
-	sameReason := groupBy(calls, func(c *result.CallChange) result.OutcomeReason { return c.After.Reason })
-	results := distinct(mapped(sameReason, func(same []*result.CallChange) string { return withFlagName(same[0].After.Text) }))
-	if len(results) > namedHosts {
-		results = []string{results[0], "other errors"}
-	}
-	text := strings.Join(results, " or ")
-	if strings.Contains(text, "(") {
-		return ": " + text
-	}
-	return " (" + text + ")"
-}
-
-// targetsOf names the hosts of some requests. It adds the paths if only those are affected.
-func (v *diffView) targetsOf(calls []*result.CallChange) (targets []string) {
-	for _, ofHost := range groupBy(calls, hostOfCall) {
-		alike := groupBy(ofHost, func(c *result.CallChange) string { return c.After.Text })
-		var paths []string
-		for _, same := range alike {
-			for _, c := range same {
-				paths = append(paths, strings.TrimSuffix(shortestPath(c, same), "/"))
-			}
-		}
-		if slices.Contains(paths, "") || v.showsAsAccess(ofHost[0]) || hostOfCall(ofHost[0]) == "*" {
-			paths = []string{""}
-		}
-		for _, path := range distinct(paths) {
-			targets = append(targets, hostWithPort(ofHost)+path)
-		}
-	}
-	return targets
-}
-
-// hostWithPort adds the ports of some requests to one host, unless they are HTTP requests to a port that exists.
-func hostWithPort(calls []*result.CallChange) string {
-	var ports []string
-	for _, c := range calls {
-		isDefault := c.Call.Port == 80 || c.Call.Port == 443
-		isConnection := c.Call.Protocol == "tcp" || c.Call.Protocol == "tls"
-		if isDefault || !isConnection && !isUnreachable(c) && c.After.Reason != "NoServicePort" {
-			return shortHost(calls)
-		}
-		ports = append(ports, strconv.Itoa(c.Call.Port))
-	}
-	ports = distinct(ports)
-	if len(ports) > 1 || hostOfCall(calls[0]) == "*" {
-		return shortHost(calls) + " on " + verb(len(ports), "port ", "ports ") + listText(ports, namedClients)
-	}
-	return shortHost(calls) + ":" + ports[0]
-}
-
-// targetWithClients is like hostWithClients, but names the clients instead of counting their pods.
-func (v *diffView) targetWithClients(calls []*result.CallChange) string {
-	inside := slices.DeleteFunc(slices.Clone(calls), isViaGateway)
-	var clients []string
-	switch known := distinct(mapped(knownClientsOf(calls), func(k result.KnownClient) string { return k.Client })); {
-	case len(known) > 0:
-		clients = []string{"used by " + listText(known, namedClients)}
-	case hasNoKnownClient(calls) && len(formerClientsOf(calls)) > 0:
-		clients = []string{"used by " + listText(formerClientsOf(calls), namedClients) + " until this change"}
-	case hasNoKnownClient(calls):
-		clients = []string{"no known client"}
-	case len(inside) > 0:
-		clients = []string{"from " + v.clientNames(inside)}
-	}
-	if i := slices.IndexFunc(calls, isViaGateway); i >= 0 && calls[i].From.AssumedGateway {
-		clients = append(clients, "via an assumed gateway")
-	} else if i >= 0 {
-		clients = append(clients, "via a gateway")
-	}
-	target := hostWithPort(calls)
-	if targets := v.targetsOf(calls); len(targets) == 1 {
-		target = targets[0]
-	}
-	return target + " (" + strings.Join(clients, " and ") + ")"
-}
-
-// clientNames describes the clients of some requests, without pod counts.
-func (v *diffView) clientNames(calls []*result.CallChange) string {
-	var names, exceptions []string
-	hasAll := false // apart from the exceptions
-	for _, c := range calls {
-		switch group := v.clients[c.ClientGroup]; {
-		case isViaGateway(c) || c.From.Kind == result.Router && c.From.Name == "":
-			names = append(names, "external clients")
-		case c.From.Name == "":
-			names = append(names, "clients without a sidecar")
-		case c.From.Namespace == "": // the API server or Prometheus
-			names = append(names, c.From.Name)
-		case len(group.Clients) == 0:
-			names = append(names, v.exampleClient(c))
-		case len(group.Clients) <= namedHosts:
-			names = append(names, group.Clients...)
-		case len(group.Except) > 0 || slices.Contains(group.Patterns, "*"):
-			if !hasAll {
-				exceptions = slices.Clone(group.Except)
-			}
-			exceptions = slices.DeleteFunc(exceptions, func(name string) bool { return !slices.Contains(group.Except, name) })
-			hasAll = true
-		default:
-			names = append(names, group.Patterns...)
-		}
-	}
-	if !hasAll {
-		return listText(distinct(names), namedClients)
-	}
-	exceptions = slices.DeleteFunc(exceptions, func(name string) bool { return slices.Contains(names, name) })
-	others := slices.DeleteFunc(distinct(names), func(name string) bool { return strings.Contains(name, "/") }) // not workloads
-	all := strings.TrimSuffix("every workload except "+strings.Join(exceptions, ", "), " except ")
-	return strings.Join(append(others, all), " and ")
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
 
@@ -29,7 +31,7 @@ func (v *diffView) reroutingNotes() (notes []*changeFinding) {
 		return ": " + destinationsText(&c.After, service) + ", instead of " + destinationsText(&c.Before, service)
 	}
 	for _, calls := range groupBy(v.worstFirst(moves), sameMove) {
-		note := &changeFinding{kind: reroutingNote, subjects: v.targetsOf(calls), causes: v.editedFiles(calls)}
+		note := &changeFinding{kind: reroutingNote, subjects: v.targetsOf(calls), places: v.editedFiles(calls)}
 		note.text = "The traffic split changes for " + listText(note.subjects, namedClients) + sameMove(calls[0])
 		if calls[0].Rerouted() {
 			note.text = "Requests to " + listText(note.subjects, namedClients) + sameMove(calls[0])
@@ -42,12 +44,19 @@ func (v *diffView) reroutingNotes() (notes []*changeFinding) {
 
 // isAnsweredByProxy reports a redirect or a direct response.
 func isAnsweredByProxy(o *result.Outcome) bool {
-	return slices.ContainsFunc(o.AnsweredBy, func(a result.Answer) bool { return a.Service == "" })
+	return slices.Contains([]result.OutcomeReason{result.Redirected, result.RedirectedToHTTPS, result.DirectResponse}, o.Reason)
+}
+
+func isPassthrough(o *result.Outcome) bool { return o.Reason == result.Passthrough }
+
+// hasNamedBackends is false for a proxy's response, and for a request that no proxy routes.
+func hasNamedBackends(o *result.Outcome) bool {
+	return len(o.AnsweredBy) > 0 && !slices.ContainsFunc(o.AnsweredBy, func(a result.Answer) bool { return a.Service == "" })
 }
 
 // destinationsText lists the backends of a request with their shares. It names the subsets of one service without that service.
 func destinationsText(o *result.Outcome, service string) string {
-	if len(o.AnsweredBy) == 0 || isAnsweredByProxy(o) {
+	if !hasNamedBackends(o) {
 		return o.Text
 	}
 	return strings.Join(mapped(o.AnsweredBy, func(a result.Answer) string {
@@ -67,37 +76,74 @@ func destinationsText(o *result.Outcome, service string) string {
 
 // newRouteNotes has the requests that start to work, or that gain a route. It omits the hosts that another note has.
 func (v *diffView) newRouteNotes() (notes []*changeFinding) {
-	isStated := map[string]bool{"*": true}
-	for _, c := range v.worstFirst((*result.CallChange).Admitted) {
-		isStated[hostOfCall(c)] = true
+	stated := v.worstFirst((*result.CallChange).Admitted)
+	for _, m := range v.misnamedGateways() {
+		stated = append(stated, v.callsThrough(m)...)
 	}
+	isStated := sets.New(mapped(stated, hostOfCall)...).Insert("*")
 	for _, w := range v.Warnings {
-		for host := range strings.FieldsSeq(strings.ReplaceAll(w.At, ",", " ")) {
-			isStated[host] = true
-		}
+		isStated.Insert(strings.Fields(strings.ReplaceAll(w.At, ",", " "))...)
 	}
 	isNew := func(c *result.CallChange) bool {
 		gainsRoute := c.Fate == result.CallElsewhere && !c.Rerouted() && !isReweighted(c)
-		return (c.Fate == result.CallWorks || gainsRoute) && !isStated[hostOfCall(c)]
+		return (c.Fate == result.CallWorks || gainsRoute) && !isStated.Has(hostOfCall(c))
 	}
-	opening := func(calls []*result.CallChange) string {
-		switch clients := v.clientNames(calls); {
-		case calls[0].ToAssumedService:
-			return "Requests are now routed to assumed Services, which the input lacks, for "
-		case isAnsweredByProxy(&calls[0].After):
-			return "Requests from " + clients + " now get a redirect or direct response for "
-		case calls[0].Fate == result.CallElsewhere:
-			return "New route from " + clients + " to "
-		default:
-			return "Requests from " + clients + " now succeed for "
+	for _, alike := range groupBy(v.worstFirst(isNew), newOutcomeOf) {
+		for _, calls := range v.bySameClients(alike) {
+			text := newOutcomeOf(calls[0]).opening(v.clientNames(calls))
+			targets := listText(v.targetsOf(calls), diffWorkloads)
+			notes = append(notes, &changeFinding{kind: newRouteNote, text: text, variants: []variant{{text: targets}}})
 		}
 	}
-	for _, hosts := range groupBy(v.byHost(isNew), opening) {
-		calls := slices.Concat(hosts...)
-		targets := listText(v.targetsOf(calls), diffWorkloads)
-		notes = append(notes, &changeFinding{kind: newRouteNote, text: opening(hosts[0]), variants: []variant{{text: targets}}})
-	}
 	return notes
+}
+
+// newOutcome is what happens to a request that failed, or that had no route.
+type newOutcome int
+
+const (
+	nowDelivered newOutcome = iota
+	nowRouted
+	nowRoutedToAssumed
+	nowAnsweredByProxy
+	nowPassthrough
+)
+
+func newOutcomeOf(c *result.CallChange) newOutcome {
+	switch {
+	case c.ToAssumedService:
+		return nowRoutedToAssumed
+	case isAnsweredByProxy(&c.After):
+		return nowAnsweredByProxy
+	case isPassthrough(&c.After):
+		return nowPassthrough
+	case c.Fate == result.CallElsewhere:
+		return nowRouted
+	}
+	return nowDelivered
+}
+
+// opening precedes the targets.
+func (o newOutcome) opening(clients string) string {
+	return [...]string{
+		nowDelivered:       "Requests from " + clients + " now succeed for ",
+		nowRouted:          "New route from " + clients + " to ",
+		nowRoutedToAssumed: "Requests are now routed to assumed Services, which the input lacks, for ",
+		nowAnsweredByProxy: "Requests from " + clients + " now get a redirect or direct response for ",
+		nowPassthrough:     "Requests from " + clients + " now pass through, without mesh routing, to ",
+	}[o]
+}
+
+// bySameClients groups some requests so that each client of a group sends requests to each of its targets.
+func (v *diffView) bySameClients(calls []*result.CallChange) [][]*result.CallChange {
+	var parts [][]*result.CallChange // each has one host
+	for _, toHost := range groupBy(calls, hostOfCall) {
+		byClients := groupBy(toHost, func(c *result.CallChange) string { return v.clientNames([]*result.CallChange{c}) })
+		for _, same := range groupBy(byClients, func(own []*result.CallChange) string { return fmt.Sprint(v.targetsOf(own)) }) {
+			parts = append(parts, slices.Concat(same...))
+		}
+	}
+	return mapped(groupBy(parts, v.clientNames), func(same [][]*result.CallChange) []*result.CallChange { return slices.Concat(same...) })
 }
 
 // fieldNames has the reviewed fields whose paths need words.
@@ -125,8 +171,8 @@ func (v *diffView) editNotes() (notes []*changeFinding) {
 			where = withCommas(len(names)) + " " + plural(kind)
 		}
 		notes = append(notes, &changeFinding{
-			kind: editNote, text: alike[0].text, identity: kind, variants: []variant{{text: where}},
-			causes: distinct(mapped(alike, func(e edit) string { return e.input.Ref().Source.File })),
+			kind: editNote, text: alike[0].text, topic: kind, variants: []variant{{text: where}},
+			places: distinct(mapped(alike, func(e edit) string { return e.input.Ref().Source.File })),
 		})
 	}
 	return notes
@@ -148,7 +194,7 @@ func (v *diffView) orderNotes() []*changeFinding {
 	return []*changeFinding{{kind: editNote, text: text}}
 }
 
-// unusedNotes has the requests that would fail if any client sent them. For a policy, it says which requests those are.
+// unusedNotes has the requests whose outcome would be worse if any client sent them. For a policy, it says which requests those are.
 func (v *diffView) unusedNotes() (notes []*changeFinding) {
 	calls := v.worstFirst(func(c *result.CallChange) bool {
 		return c.Fate == result.CallUncalled && hostOfCall(c) != "*" && !bypassesGateway(c)
@@ -161,10 +207,22 @@ func (v *diffView) unusedNotes() (notes []*changeFinding) {
 		hosts := distinct(mapped(rows, func(row *result.AccessChange) string { return targetText(row.AccessTarget, true) }))
 		notes = append(notes, &changeFinding{kind: unusedNote, text: "Access to " + listText(hosts, diffWorkloads) + restriction(rows[0])})
 	}
-	if others := slices.DeleteFunc(calls, v.showsAsAccess); len(others) > 0 {
-		const text = "Some requests would now fail, but no client is known to send them: "
+	for _, others := range groupBy(slices.DeleteFunc(calls, v.showsAsAccess), unusedOutcomeText) {
+		text := "Some requests would now " + unusedOutcomeText(others[0]) + ", but no client is known to send them: "
 		targets := listText(v.targetsOf(others), diffWorkloads)
 		notes = append(notes, &changeFinding{kind: unusedNote, text: text, variants: []variant{{text: targets}}})
 	}
 	return notes
+}
+
+func unusedOutcomeText(c *result.CallChange) string {
+	switch {
+	case !c.After.Judged:
+		return "have an unknown outcome"
+	case isPassthrough(&c.After):
+		return "become passthrough traffic"
+	case c.After.Works && c.After.Reason != result.RedirectLoop:
+		return "have a different outcome"
+	}
+	return "fail"
 }

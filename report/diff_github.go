@@ -23,7 +23,7 @@ func DiffGitHub(out io.Writer, d *result.Diff, places Places) error {
 		w.failedConditions(e.prefix, e.Reasons)
 	}
 	if text := notCheckedText(d); text != "" {
-		w.add("notice", result.Source{}, "mesh-audit", strings.TrimSpace(text))
+		w.add("notice", result.Source{}, "mesh-audit", text)
 	}
 	var notices []diffFinding
 	results, lint := annotationsOf(d, places)
@@ -170,7 +170,7 @@ func (p Places) of(s result.Source, gone bool) result.Source {
 // kind of change and in the order of the report; a workload that runs on without a proxy
 // comes before what others lose.
 func diffFindings(d *result.Diff, places Places) []diffFinding {
-	f := &findings{view: viewOf(d), places: places, index: map[findingKey]int{}}
+	f := &findings{view: viewOf(d), places: places, index: map[annotationKey]int{}}
 	f.reasons()
 	f.repair()
 	f.warnings()
@@ -189,7 +189,7 @@ func diffFindings(d *result.Diff, places Places) []diffFinding {
 	return f.list
 }
 
-type findingKey struct {
+type annotationKey struct {
 	kind  result.ChangeKind
 	input string
 }
@@ -197,7 +197,7 @@ type findingKey struct {
 type findings struct {
 	view   *diffView
 	places Places
-	index  map[findingKey]int
+	index  map[annotationKey]int
 	list   []diffFinding
 }
 
@@ -207,7 +207,7 @@ func (f *findings) add(kind result.ChangeKind, inputs []*result.Input, lines ...
 		inputs = []*result.Input{{}}
 	}
 	for _, in := range inputs {
-		k := findingKey{kind, in.ID}
+		k := annotationKey{kind, in.ID}
 		if i, ok := f.index[k]; ok {
 			f.list[i].lines = append(f.list[i].lines, lines...)
 			continue

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -68,58 +67,3 @@ func shortHost(calls []*result.CallChange) string {
 
 // isViaGateway reports whether a gateway forwards a request for its clients, instead of sending the request itself.
 func isViaGateway(c *result.CallChange) bool { return c.From.Kind == result.Router && !c.Call.ByProxy }
-
-// hostWithClients adds who sends the requests, as in "cart.shop (from 23 pods)".
-func (v *diffView) hostWithClients(calls []*result.CallChange) string {
-	var gateways, groups, clients []string
-	var pods, idleWorkloads int
-	for _, c := range calls {
-		switch {
-		case isViaGateway(c):
-			gateways = []string{"via a gateway"}
-		case c.From.Name != "" && c.From.Namespace != "":
-			pods, groups = max(pods, c.Callers), append(groups, c.ClientGroup)
-			idleWorkloads = max(idleWorkloads, c.IdleCallers)
-		default: // hypothetical clients cannot be counted
-			groups = append(groups, c.ClientGroup)
-		}
-	}
-	if known := distinct(mapped(knownClientsOf(calls), func(k result.KnownClient) string { return k.Client })); len(known) > 0 {
-		clients = []string{"used by " + listText(known, namedHosts)}
-	} else if hasNoKnownClient(calls) {
-		clients = []string{"no known client"}
-	} else if all := v.podsOf(calls); all > 0 && idleWorkloads == 0 {
-		clients = []string{"from " + count(all, "pod", "pods")}
-	} else if pods+idleWorkloads > 0 && len(distinct(groups)) > 1 { // groups can overlap
-		clients = []string{"from at least " + countWithIdle(pods, idleWorkloads, "pod", "pods")}
-	} else if pods+idleWorkloads > 0 {
-		clients = []string{"from " + countWithIdle(pods, idleWorkloads, "pod", "pods")}
-	}
-	return strings.TrimSuffix(shortHost(calls)+" ("+strings.Join(slices.Concat(clients, gateways), " and ")+")", " ()")
-}
-
-// podsOf counts the pods that send any of some requests inside the mesh. It returns 0 if their workloads do not determine
-// the number, as for a request that affects only some replicas.
-func (v *diffView) podsOf(calls []*result.CallChange) (total int) {
-	counted := map[string]bool{}
-	for _, c := range calls {
-		if isViaGateway(c) {
-			continue
-		}
-		if c.From.Name == "" || c.From.Namespace == "" {
-			return 0
-		}
-		pods := 0
-		for _, client := range v.clients[c.ClientGroup].Clients {
-			pods += v.PodsByClient[client]
-			if !counted[client] {
-				counted[client] = true
-				total += v.PodsByClient[client]
-			}
-		}
-		if pods != c.Callers {
-			return 0
-		}
-	}
-	return total
-}

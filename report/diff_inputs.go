@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -14,7 +13,7 @@ import (
 
 // because joins changed inputs: by "or" those of which each may be the cause.
 func (v *diffView) because(inputs []*result.Input, by string) string {
-	const most = 3
+	most := v.named
 	texts := v.inputTexts(inputs)
 	if rest := len(texts) - most; rest > 0 {
 		texts = append(texts[:most:most], fmt.Sprintf("%d more", rest))
@@ -50,27 +49,6 @@ func (v *diffView) inputTexts(inputs []*result.Input) []string {
 		}
 	}
 	return out
-}
-
-var citedLocation = regexp.MustCompile(`\(([^\s()]+\.(?:ya?ml|json)(?::\d+)?)\)`)
-
-func withoutLocations(text string) string { return citedLocation.ReplaceAllString(text, "()") }
-
-// withJoinedLocations merges the texts that differ only in their files, as for an edit in each environment's overlay.
-func withJoinedLocations(texts []string) []string {
-	return mapped(groupBy(texts, withoutLocations), func(same []string) string {
-		position := -1
-		return citedLocation.ReplaceAllStringFunc(same[0], func(string) string {
-			position++
-			var locations []string
-			for _, text := range same {
-				if found := citedLocation.FindAllStringSubmatch(text, -1); position < len(found) {
-					locations = append(locations, found[position][1])
-				}
-			}
-			return "(" + listText(distinct(locations), namedEnvironments) + ")"
-		})
-	})
 }
 
 // controlled are the kinds that controllers write.
@@ -121,15 +99,6 @@ func valueText(value string) string {
 		return string(r[:most]) + "…"
 	}
 	return value
-}
-
-// cited returns an input with the line that this report points to. The input can be nil.
-func (v *diffView) cited(in *result.Input) *result.Input {
-	if in != nil && v.citesEdits && in.EditedLine > 0 {
-		in = new(*in)
-		in.Head.Source.Line = in.EditedLine
-	}
-	return in
 }
 
 func (v *diffView) inputsByID(ids []string) []*result.Input {

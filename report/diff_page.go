@@ -2,7 +2,6 @@ package report
 
 import (
 	"io"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -14,29 +13,61 @@ import (
 // DiffHTML writes the differences between two meshes as a self-contained page. Its header has the findings,
 // and then the figures of each environment. input describes the filters and the traffic data.
 func DiffHTML(out io.Writer, d *result.Diff, input string) error {
-	l := listFindings(d)
-	environments := environmentsOf(d)
-	sections, titles := sharedSections(environments)
+	l := listFindings(d, false)
+	l.leadWithRisk()
 	blocks := l.headerBlocks()
-	for _, e := range environments {
-		blocks = append(blocks, e.figuresBlock(titles[e.Diff])...)
+	var sections []htmlreport.Section
+	for _, e := range detailed(environmentsOf(d)) {
+		for _, s := range viewOf(e.Diff).pageSections() {
+			s.Title = e.prefix + s.Title
+			sections = append(sections, s)
+		}
+		blocks = append(blocks, e.figuresBlock()...)
 	}
 	page := blocks[0]
 	page.Command = "diff"
 	page.Subject = d.Base.Label + " → " + d.Head.Label
 	page.Input = input
+	page.Title = l.resultsTitle()
 	page.Sections = sections
 	page.Others = blocks[1:]
 	for _, offer := range l.acceptOffers() {
-		listing := htmlreport.Listing{Title: offer.acceptSentence(), Code: offer.command, Open: true}
+		listing := htmlreport.Listing{Title: offer.sentence(), Code: offer.command, Open: true}
 		page.Sections = withAcceptance(page.Sections, listing)
 	}
-	if red := slices.DeleteFunc(environments, func(e environment) bool { return e.Result == result.GatePassed }); len(red) > 1 {
-		page.Title = strings.Join(mapped(red, func(e environment) string {
-			return strings.TrimSuffix(e.prefix+verdictOf(viewOf(e.Diff)).label, ":")
-		}), ", ")
-	}
 	return page.Write(out)
+}
+
+// leadWithRisk keeps a green heading from standing above opened access, a new public route or a warning.
+func (l *findingList) leadWithRisk() {
+	if len(l.problems) > 0 || l.outcomes[0].label == warningLabel || len(l.notes) == 0 || l.notes[0].kind > warningNote {
+		return
+	}
+	risk := l.notes[0]
+	l.notes = l.notes[1:]
+	heading := &changeFinding{kind: outcomeFinding, label: warningLabel, environments: risk.environments, view: risk.view}
+	heading.text = risk.noteSentence()
+	if risk.label != "" && risk.label != plainWarningLabel {
+		heading.text = risk.label + " " + heading.text
+	}
+	l.outcomes = slices.Insert(l.outcomes, 0, heading)
+}
+
+// resultsTitle has the worst label of each red environment, the worst first. It is empty unless there are several.
+func (l *findingList) resultsTitle() string {
+	var names, results []string
+	for _, f := range l.problems {
+		for _, name := range f.environments {
+			if f.decides && !slices.Contains(names, name) {
+				names = append(names, name)
+				results = append(results, name+": "+strings.TrimSuffix(f.label, ":"))
+			}
+		}
+	}
+	if len(results) < 2 {
+		return ""
+	}
+	return strings.Join(results, ", ")
 }
 
 // headerBlocks has every finding. The patch follows those that a comment shows.
@@ -48,27 +79,34 @@ func (l *findingList) headerBlocks() (blocks []*htmlreport.Page) {
 			}
 		}
 	}
-	first, rest := split(l.problems, visibleFindings)
+	first, rest := l.visibleProblems(visibleFindings, visibleRepeats)
 	add(first)
 	if patch, command := l.patch(); patch != "" && len(blocks) > 0 {
 		blocks[len(blocks)-1].Patch = &htmlreport.Patch{Diff: patch, Command: command}
 	}
 	add(rest)
-	add(l.outcomes)
+	differing, unchanged := l.splitOutcomes()
+	for _, f := range differing {
+		add([]*changeFinding{f})
+	}
 	last := blocks[len(blocks)-1]
 	for _, f := range l.notes {
-		last.Notes = append(last.Notes, htmlreport.Message{Style: noteStyle(f), Label: f.label, Text: l.line(f)})
+		last.Notes = append(last.Notes, htmlreport.Message{Style: f.style(), Label: f.label, Text: l.line(f)})
 	}
+	add(unchanged)
 	return blocks
 }
 
 func (l *findingList) findingBlock(block findingBlock, i int) *htmlreport.Page {
 	f := block[i]
 	label, text := l.headline(f)
-	page := &htmlreport.Page{Verdict: htmlreport.Message{Style: f.style, Label: label, Text: text}}
+	page := &htmlreport.Page{Verdict: htmlreport.Message{Style: f.style(), Label: label, Text: text}}
 	if f.label == noNewFailures { // the heading is the first sentence
 		page.Verdict.Text = ""
 		page.Summary = text
+	}
+	if outages := f.unnamedOutages(); len(outages) > 0 {
+		page.Summary = outagesText(outages)
 	}
 	if label, cause := block.cause(i); label != "" {
 		if cause != "" {
@@ -93,13 +131,10 @@ func (l *findingList) findingBlock(block findingBlock, i int) *htmlreport.Page {
 	return page
 }
 
-// figuresBlock has the sizes, the conditions and the counts of one environment, or is empty. titles maps the titles of its sections.
-func (e environment) figuresBlock(titles map[string]string) []*htmlreport.Page {
+// figuresBlock has the sizes, the conditions and the counts of one environment, or is empty.
+func (e environment) figuresBlock() []*htmlreport.Page {
 	v := viewOf(e.Diff)
 	page := &htmlreport.Page{Digests: e.proxyDigests(), Stats: v.stats()}
-	for i := range page.Digests {
-		page.Digests[i].Section = titles[page.Digests[i].Section]
-	}
 	for _, a := range v.conditionAlerts() {
 		page.Alerts = append(page.Alerts, htmlreport.Message{Style: a.style, Label: a.label, Text: a.text})
 	}
@@ -108,35 +143,6 @@ func (e environment) figuresBlock(titles map[string]string) []*htmlreport.Page {
 	}
 	page.Summary = e.prefix + proxyCounts(e.Diff).sentences()
 	return []*htmlreport.Page{page}
-}
-
-// sharedSections returns the sections of all environments. A section that several have appears once.
-// Its title names the environments, so titles has the new title of each section of each environment.
-func sharedSections(environments []environment) (sections []htmlreport.Section, titles map[*result.Diff]map[string]string) {
-	var owners [][]environment
-	titles = map[*result.Diff]map[string]string{}
-	for _, e := range environments {
-		titles[e.Diff] = map[string]string{}
-		for _, s := range viewOf(e.Diff).pageSections() {
-			i := slices.IndexFunc(sections, func(other htmlreport.Section) bool { return reflect.DeepEqual(s, other) })
-			if i < 0 {
-				i = len(sections)
-				sections = append(sections, s)
-				owners = append(owners, nil)
-			}
-			owners[i] = append(owners[i], e)
-		}
-	}
-	for i := range sections {
-		title := sections[i].Title
-		if len(owners[i]) < len(environments) {
-			sections[i].Title = strings.Join(mapped(owners[i], func(e environment) string { return e.Environment }), ", ") + ": " + title
-		}
-		for _, e := range owners[i] {
-			titles[e.Diff][title] = sections[i].Title
-		}
-	}
-	return sections, titles
 }
 
 // withAcceptance adds a command to the section that precedes the first one about proxies.
@@ -175,13 +181,10 @@ func (v *diffView) pageSections() []htmlreport.Section {
 	return page.Sections
 }
 
-// quietWarningsSection has the warnings that can be missing from the findings.
 func (v *diffView) quietWarningsSection() htmlreport.Section {
 	table := htmlreport.NewTable("Other warnings", "File", "Warning")
-	for _, w := range v.Warnings {
-		if w.Unchanged || w.Redundant {
-			table.Add(htmlreport.Text(w.Source.String()), htmlreport.Text(w.Text))
-		}
+	for _, w := range v.quietWarnings() {
+		table.Add(htmlreport.Text(w.Source.String()), htmlreport.Text(w.Text))
 	}
 	return table.Section("")
 }

@@ -135,7 +135,7 @@ func checkDecidingFacts(t *testing.T, d *result.Diff, chosen []fact, conditions 
 
 func checkHeadline(t *testing.T, d *result.Diff, chosen []fact) {
 	t.Helper()
-	label, text, _ := strings.Cut(report.Verdict(d), ": ")
+	label, text, _ := strings.Cut(headline(t, d), ": ")
 	startsHeadline := func(f fact) bool {
 		return f.headline != "" && strings.HasPrefix(text, f.headline) && slices.ContainsFunc(deciding(d.Reasons), f.causes)
 	}
@@ -150,9 +150,9 @@ func checkHeadline(t *testing.T, d *result.Diff, chosen []fact) {
 	// An earlier release stored only one obstacle for each condition.
 	losesReason := reason.List(d.Reasons).Has(result.ReasonNeedsWorkloads) && len(deciding(d.Reasons)) > 1
 	// A stored text is not split, so its headline also has the advice.
-	got := strings.Replace(report.Verdict(&saved), ". "+strings.TrimSuffix(unseen.SupplyWorkloads, "."), "", 1)
-	if !strings.HasPrefix(got, label) || !losesReason && got != report.Verdict(d) {
-		t.Errorf("without the field, the headline is %q instead of %q", got, report.Verdict(d))
+	got := strings.Replace(headline(t, &saved), ". "+strings.TrimSuffix(unseen.SupplyWorkloads, "."), "", 1)
+	if !strings.HasPrefix(got, label) || !losesReason && got != headline(t, d) {
+		t.Errorf("without the field, the headline is %q instead of %q", got, headline(t, d))
 	}
 }
 

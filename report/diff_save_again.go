@@ -12,7 +12,7 @@ func (v *diffView) withSaveAgain(step nextStep) nextStep {
 	i := slices.IndexFunc(v.Gaps, func(g result.Gap) bool { return g.Code == effect.SaveAgainCode })
 	comparesSavedReport := v.NotJudged != ""
 	switch {
-	case i >= 0 && len(v.Inputs) == 0:
+	case v.differsOnlyByRelease():
 		return nextStep{
 			why:  "No resource was edited, so the difference probably comes from another version of mesh-audit, or from other flags.",
 			text: v.Gaps[i].Message.NextStep,
@@ -24,4 +24,8 @@ func (v *diffView) withSaveAgain(step nextStep) nextStep {
 		step.text = joinSentences(step.text, effect.SaveAgainStep("the report"))
 	}
 	return step
+}
+
+func (v *diffView) differsOnlyByRelease() bool {
+	return len(v.Inputs) == 0 && slices.ContainsFunc(v.Gaps, func(g result.Gap) bool { return g.Code == effect.SaveAgainCode })
 }

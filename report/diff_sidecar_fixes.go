@@ -68,17 +68,6 @@ func (f *sidecarFix) notes() []textui.Note {
 	return mapped(f.listeners, func(fix result.Fix) textui.Note { return fixNote(&fix, f.sidecar) })
 }
 
-// sidecarFixesBeyond returns the fixes that none of some findings has completely.
-func (v *diffView) sidecarFixesBeyond(shown []result.Finding) []sidecarFix {
-	hasFinding := map[string]bool{}
-	for i := range shown {
-		if f := &shown[i]; len(f.Fix) > 0 && isImport(f.Fix[0]) {
-			hasFinding[refName(f.Fix[0].Object)] = true
-		}
-	}
-	return slices.DeleteFunc(v.sidecarFixes(), func(f sidecarFix) bool { return f.hosts == 1 && hasFinding[refName(f.sidecar)] })
-}
-
 func printSidecarFixes(p *textui.Printer, fixes []sidecarFix) {
 	for _, fix := range fixes {
 		p.Blank()

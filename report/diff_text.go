@@ -8,7 +8,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 )
 
-// findingsText prints the list of findings as the text report without --all.
+// findingsText prints the list of findings as text. With --all, it has no limits, and omits the excerpts of the details that follow.
 type findingsText struct {
 	*textui.Printer
 	*findingList
@@ -19,10 +19,10 @@ type findingsText struct {
 const linesAboveProxies = 18
 
 func (t *findingsText) print() {
-	problems, _ := split(t.problems, visibleFindings)
+	problems, _ := t.shownProblems()
 	hasOnlyRoutineNotes := len(t.notes) == 0 || t.notes[0].kind > lintNote
 	leadsWithProxies := len(problems) > 0 || hasOnlyRoutineNotes && t.views[0].differenceIsVerdict() && len(t.resized()) > 0
-	fitsScreen := t.findingLines() <= linesAboveProxies
+	fitsScreen := t.o.All || t.findingLines() <= linesAboveProxies
 	t.firstProblem()
 	if !fitsScreen {
 		t.proxies()
@@ -32,6 +32,8 @@ func (t *findingsText) print() {
 	if !leadsWithProxies {
 		t.printNotes()
 	}
+	_, unchanged := t.splitOutcomes()
+	t.printOutcomes(unchanged)
 	if fitsScreen {
 		t.proxies()
 	}
@@ -44,20 +46,24 @@ func (t *findingsText) print() {
 	t.matchedParts()
 	for _, offer := range t.acceptOffers() {
 		t.Blank()
-		t.Text(offer.acceptSentence())
+		t.Text(offer.sentence())
 		t.Indent().Indent().Shell(offer.command)
 	}
 	t.pointToAll()
 }
 
+func (t *findingsText) shownProblems() (visible, omitted []*changeFinding) {
+	return t.visibleProblems(limit(t.o.All, visibleFindings), limit(t.o.All, visibleRepeats))
+}
+
 // firstProblem also writes the warnings without a location, because they can explain the failure.
 func (t *findingsText) firstProblem() {
-	problems, _ := split(t.problems, visibleFindings)
+	problems, _ := t.shownProblems()
 	if len(problems) == 0 {
 		return
 	}
 	t.block(blocksOf(problems)[0])
-	notes, _ := split(t.notes, visibleNotes)
+	notes, _ := split(t.notes, limit(t.o.All, visibleNotes))
 	for _, f := range notes {
 		if f.isGeneralWarning() {
 			t.note(f)
@@ -66,12 +72,12 @@ func (t *findingsText) firstProblem() {
 }
 
 func (f *changeFinding) isGeneralWarning() bool {
-	return f.kind == warningNote && f.label != "" && len(f.causes)+len(f.subjects) == 0
+	return f.kind == warningNote && f.label != "" && len(f.namedPlaces())+len(f.subjects) == 0
 }
 
 // otherResults writes the problems after the first block, and the environments without a problem.
 func (t *findingsText) otherResults() {
-	problems, omitted := split(t.problems, visibleFindings)
+	problems, omitted := t.shownProblems()
 	_, blocks := split(blocksOf(problems), 1)
 	for _, block := range blocks {
 		t.Blank()
@@ -81,7 +87,8 @@ func (t *findingsText) otherResults() {
 		t.Blank()
 		t.Text(t.omittedProblemsText(omitted))
 	}
-	t.printOutcomes()
+	differing, _ := t.splitOutcomes()
+	t.printOutcomes(differing)
 }
 
 // findingLines measures at a fixed width, so that the order of the report does not depend on the terminal. It returns 0 without a problem.
@@ -97,16 +104,16 @@ func (t *findingsText) findingLines() int {
 }
 
 func (t *findingsText) writer(v *diffView) *diffWriter {
-	return &diffWriter{Printer: t.Printer, o: t.o, view: v, suffix: t.in(v), written: map[string]bool{}}
+	return &diffWriter{Printer: t.Printer, o: t.o, view: v, suffix: t.in(v)}
 }
 
 func (t *findingsText) block(block findingBlock) {
 	for i, f := range block {
 		label, text := t.headline(f)
 		if label == textui.Incomplete && f != t.problems[0] && t.IsIncomplete() { // that label appears once
-			label = "Also:"
+			label = t.prefix(f) + "Also:"
 		}
-		t.Headline(f.style, label, text)
+		t.Headline(f.style(), label, text)
 		if label, cause := block.cause(i); label != "" {
 			t.cause(label, cause)
 			t.Indent().Notes(f.detailsAndEvidence()...)
@@ -121,27 +128,29 @@ func (t *findingsText) cause(label, text string) {
 	}
 }
 
-// printOutcomes writes the environments without a problem. A single one also counts its proxies.
-func (t *findingsText) printOutcomes() {
-	for _, f := range t.outcomes {
+// printOutcomes writes environments without a problem. A single one also counts its proxies.
+func (t *findingsText) printOutcomes(outcomes []*changeFinding) {
+	for _, f := range outcomes {
 		label, text := t.headline(f)
 		if len(t.views) == 1 && !f.isNoDifference() {
 			text = joinSentences(text, proxyCounts(f.view.Unaccepted()).sentences())
 		}
-		t.Headline(f.style, label, text)
-	}
-	if len(t.problems) == 0 {
-		t.cause(findingBlock(t.outcomes[:1]).cause(0))
-		t.writer(t.outcomes[0].view).step(t.outcomes[0].next)
+		t.Headline(f.style(), label, text)
+		if f == t.first() || t.o.All {
+			t.cause(findingBlock{f}.cause(0))
+		}
+		if f == t.first() {
+			t.writer(f.view).step(f.next)
+		}
 	}
 }
 
 // listedNotes omits the notes that another part of the report has.
 func (t *findingsText) listedNotes() (notes, omitted []*changeFinding) {
 	hasSection := func(f *changeFinding) bool {
-		return f.kind == lintNote && len(t.views) == 1 && matchesPart("finding")(t.views[0])
+		return f.kind == lintNote && !t.o.All && len(t.views) == 1 && matchesPart("finding")(t.views[0])
 	}
-	notes, omitted = split(slices.DeleteFunc(slices.Clone(t.notes), hasSection), visibleNotes)
+	notes, omitted = split(slices.DeleteFunc(slices.Clone(t.notes), hasSection), limit(t.o.All, visibleNotes))
 	if len(t.problems) > 0 {
 		notes = slices.DeleteFunc(notes, (*changeFinding).isGeneralWarning)
 	}
@@ -160,16 +169,16 @@ func (t *findingsText) printNotes() {
 
 func (t *findingsText) note(f *changeFinding) {
 	if f.label == "" {
-		t.Item(noteStyle(f), "-", t.line(f))
+		t.Item(f.style(), "-", t.line(f))
 	} else {
-		t.Headline(noteStyle(f), f.label, t.line(f))
+		t.Headline(f.style(), f.label, t.line(f))
 	}
 }
 
 // proxies writes the rows of the first environment whose proxies differ, and one line for each other.
 func (t *findingsText) proxies() {
 	resized := t.resized()
-	if len(resized) == 0 {
+	if len(resized) == 0 || t.o.All {
 		return
 	}
 	first := t.writer(resized[0])
@@ -197,7 +206,7 @@ func (t *findingsText) proxies() {
 
 func (t *findingsText) repairs() {
 	t.writer(t.views[0]).patch(t.patch())
-	fixes, omitted := split(t.missingImports(), shownSidecarFixes)
+	fixes, omitted := split(t.missingImports(), limit(t.o.All, shownSidecarFixes))
 	printSidecarFixes(t.Printer, fixes)
 	printOmitted(t.Printer, len(omitted))
 }
@@ -205,13 +214,19 @@ func (t *findingsText) repairs() {
 // examples explains the worst request of each finding whose headline cannot name all of them.
 // A finding that only has other hosts than an earlier one needs none, if its headline names them.
 func (t *findingsText) examples(problems []*changeFinding) {
+	outcomes := func(f *changeFinding) []result.OutcomeReason {
+		return distinct(mapped(f.requests, func(c *result.CallChange) result.OutcomeReason { return c.After.Reason }))
+	}
 	for i, f := range problems {
-		isAlike := func(earlier *changeFinding) bool { return earlier.hasExamples && earlier.identity == f.identity }
-		if !f.hasExamples || len(f.subjects) <= namedHosts && slices.ContainsFunc(problems[:i], isAlike) {
+		isAlike := func(earlier *changeFinding) bool {
+			hasRows := len(f.view.changedAccess(f.requests)) > 0
+			return earlier.hasExamples && earlier.sharesFault(f) && slices.Equal(outcomes(earlier), outcomes(f)) && !hasRows
+		}
+		if t.o.All || !f.hasExamples || len(f.subjects) <= namedHosts && slices.ContainsFunc(problems[:i], isAlike) {
 			continue
 		}
-		w := t.writer(f.view)
-		for _, s := range f.view.sections() {
+		w := t.writer(f.part())
+		for _, s := range w.view.sections() {
 			p := t.Section(s.title + w.suffix)
 			if len(s.calls) > 0 {
 				w.example(p, s)
@@ -241,7 +256,7 @@ func (t *findingsText) matchedParts() {
 		{(*diffView).differenceIsVerdict, (*diffWriter).push},
 		{(*diffView).differenceIsVerdict, (*diffWriter).silent},
 	} {
-		if i := slices.IndexFunc(t.views, part.applies); i >= 0 {
+		if i := slices.IndexFunc(t.views, part.applies); i >= 0 && !t.o.All {
 			part.write(t.writer(t.views[i]))
 		}
 	}
@@ -251,7 +266,7 @@ func (t *findingsText) matchedParts() {
 func (t *findingsText) pointToAll() {
 	v := t.views[0]
 	unread := v.unanalyzedInputs()
-	if len(t.problems)+len(t.resized())+unread == 0 {
+	if len(t.problems)+len(t.resized())+unread == 0 || t.o.All {
 		return
 	}
 	text := "For all details, use --all."

@@ -25,12 +25,14 @@ type diffView struct {
 	isPart     bool                        // see only
 	included   map[*result.CallChange]bool // the requests of a part
 	citesEdits bool                        // a cause has the edited line instead of the resource's first line
+	citations  *citations                  // nil unless a finding is being worded
+	named      int                         // how many causes a sentence names
 }
 
 func viewOf(d *result.Diff) *diffView {
 	v := &diffView{
 		Diff: d, inputs: map[string]*result.Input{}, groups: map[string]*result.DiffGroup{}, audiences: map[string]*result.Audience{},
-		decides: map[string]bool{}, told: map[string]bool{}, proven: newProvenCauses(d),
+		decides: map[string]bool{}, told: map[string]bool{}, proven: newProvenCauses(d), named: namedClients,
 	}
 	v.reasons = reason.Recorded(d)
 	v.failsOnlyOnDeclared = v.matchesCondition(unreachableCondition) && !v.matchesCondition("lost")

@@ -21,6 +21,10 @@ func knownClientsOf(calls []*result.CallChange) (known []result.KnownClient) {
 	return known
 }
 
+func knownClientNames(calls []*result.CallChange) []string {
+	return distinct(mapped(knownClientsOf(calls), func(k result.KnownClient) string { return k.Client }))
+}
+
 var noKnownClient = textui.Note{Label: "client", Text: "none is known, but an address can also come from a Secret or from code"}
 
 // mightBeUnused reports a workload's failing request that neither traffic data nor a manifest shows.
@@ -75,7 +79,7 @@ func (v *diffView) staleClientsText() string {
 		case kind == "File", kind == "": // traffic data
 			objects = append(objects, "client "+known.Client)
 		default:
-			objects = append(objects, refText(known.Object))
+			objects = append(objects, v.refText(known.Object))
 		}
 	}
 	if len(objects) == 0 {
@@ -100,7 +104,7 @@ func (v *diffView) denialText(matches func(*result.CallChange) bool) string {
 		policy := causeWith(c, result.CauseOwnPolicy).Object
 		isEdited := func(id string) bool { return v.inputs[id] != nil && refName(v.inputs[id].Ref()) == refName(policy) }
 		if !policy.IsZero() && c.NewDestination == "" && !slices.ContainsFunc(c.Causes, isEdited) {
-			policies = append(policies, refText(policy))
+			policies = append(policies, v.refText(policy))
 		}
 	}
 	if len(policies) == 0 {

@@ -1,5 +1,10 @@
 package report
 
+import (
+	"slices"
+	"strings"
+)
+
 // groupBy groups values by a key, in the order of their first appearance.
 func groupBy[T any, K comparable](values []T, keyOf func(T) K) (groups [][]T) {
 	positions := map[K]int{}
@@ -26,6 +31,32 @@ func matchingFirst[T any](values []T, matches func(T) bool) (sorted []T) {
 	return append(sorted, others...)
 }
 
-func distinct(texts []string) []string {
-	return mapped(groupBy(texts, func(text string) string { return text }), func(same []string) string { return same[0] })
+func distinct[T comparable](values []T) []T {
+	return mapped(groupBy(values, func(value T) T { return value }), func(same []T) T { return same[0] })
+}
+
+func mapped[T, R any](items []T, convert func(T) R) []R {
+	results := make([]R, len(items))
+	for i, item := range items {
+		results[i] = convert(item)
+	}
+	return results
+}
+
+// listText joins the first items, and counts the rest.
+func listText(items []string, most int) string {
+	if len(items) <= most {
+		return strings.Join(items, ", ")
+	}
+	return strings.Join(items[:most], ", ") + " and " + withCommas(len(items)-most) + " more"
+}
+
+// split returns at most n items, and the rest.
+func split[T any](items []T, n int) (first, rest []T) {
+	n = min(n, len(items))
+	return items[:n], items[n:]
+}
+
+func withoutEmpty(texts []string) []string {
+	return slices.DeleteFunc(slices.Clone(texts), func(text string) bool { return text == "" })
 }

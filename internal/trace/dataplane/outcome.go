@@ -31,9 +31,9 @@ type Reason = result.OutcomeReason
 const (
 	DeniedByPolicy    Reason = result.DeniedByPolicy
 	RedirectedToHTTPS Reason = result.RedirectedToHTTPS
-	Redirected        Reason = "Redirected"
-	DirectResponse    Reason = "DirectResponse"
-	Passthrough       Reason = "Passthrough"
+	Redirected        Reason = result.Redirected
+	DirectResponse    Reason = result.DirectResponse
+	Passthrough       Reason = result.Passthrough
 	RegistryOnly      Reason = "RegistryOnly"
 	ReservedPort      Reason = "ReservedPort"
 	InvalidToken      Reason = "InvalidToken"

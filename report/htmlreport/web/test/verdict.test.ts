@@ -99,3 +99,31 @@ test("a new Service affects the proxies whose changes the page attributes to it"
     "3",
   );
 });
+
+test("a new public route is the heading of a passing page", async (t) => {
+  const published = mesh.replace('"selector":{"app":"web"}', '"type":"LoadBalancer","selector":{"app":"web"}');
+  const sides = [save("private.json", mesh), save("public.json", published)];
+  const page = await open(t, report("html", ["diff", ...sides, "--inject", "all", "--fail-on", "lost"]));
+  await screenshot(page, "public-route");
+  assert.match(await page.title(), /WARNING: .*shop\/web.* outside the cluster/);
+  assert.match(await page.locator("h1.warning").innerText(), /shop\/web.* outside the cluster/);
+});
+
+test("each environment's memory has its own sentence", async (t) => {
+  const root = twoRedEnvironments("memory", mesh + entries(60));
+  const page = await open(t, report("html", ["diff", "--base", "HEAD", "--fail-on", "memory>1%"], root));
+  const header = await page.locator("header").innerText();
+  assert.match(header, /prod\b.*proxy memory grows by more than --fail-on memory>1% allows \([^\n]+\)\./);
+  assert.doesNotMatch(header, /\) in (prod|staging)|and +\(/);
+});
+
+test("no table cuts off its causes at 1,280 pixels", async (t) => {
+  const long = "a-service-whose-name-has-nearly-all-of-the-63-allowed-letters";
+  const sides = [save("short.json", mesh), save(`${long}/${long}.json`, mesh + application(long, long))];
+  const viewport = { width: 1280, height: 800 };
+  const page = await open(t, report("html", ["diff", ...sides, "--inject", "all", "--fail-on", "lost"]), { viewport });
+  await screenshot(page, "long-names");
+  const hidden = await page.locator(".table").evaluateAll((tables) => tables.map((table) => table.scrollWidth - table.clientWidth));
+  assert.ok(hidden.length > 0);
+  assert.equal(Math.max(...hidden), 0);
+});

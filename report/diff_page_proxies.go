@@ -15,7 +15,7 @@ const changesHeading = "Proxy configuration"
 func (e environment) proxyDigests() []htmlreport.Digest {
 	v := viewOf(e.Diff)
 	_, hasSharedCause := v.cause()
-	digest := htmlreport.Digest{Title: e.prefix + v.sizeHeading(), Section: changesHeading}
+	digest := htmlreport.Digest{Title: e.prefix + v.sizeHeading(), Section: e.prefix + changesHeading}
 	add := func(change result.ChangeKind, text string) {
 		kind := changeKinds[change]
 		digest.Lines = append(digest.Lines, htmlreport.Message{Style: kind.style, Label: kind.marker, Text: text})

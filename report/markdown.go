@@ -154,3 +154,29 @@ func fenced(language, lines string) string {
 
 // commandWidth is the number of columns that a code block in a GitHub comment shows without scrolling.
 const commandWidth = 100
+
+// once omits the advice that the comment already contains. A message states its problem in the first sentence, and advice follows.
+func (m *markdown) once(message string) string {
+	sentences := strings.SplitAfter(message, ". ")
+	advice := slices.DeleteFunc(sentences[1:], func(s string) bool { return !m.isFirst(strings.TrimRight(s, ". ")) })
+	return strings.TrimSuffix(sentences[0]+strings.Join(advice, ""), " ")
+}
+
+// isFirst records a text, and reports whether it is new to the comment.
+func (m *markdown) isFirst(text string) bool {
+	if m.written == nil {
+		m.written = map[string]bool{}
+	}
+	isNew := !m.written[text]
+	m.written[text] = true
+	return isNew
+}
+
+// message formats a problem and its new advice.
+func (m *markdown) message(text string) string { return plainSentences(m.once(text)) }
+
+// plainSentences shortens each sentence separately, so that a long location does not hide the advice.
+func plainSentences(text string) string {
+	const maxSentences = 6
+	return strings.Join(mapped(strings.SplitAfterN(text, ". ", maxSentences), plain), "")
+}

@@ -10,6 +10,17 @@ import (
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
+// headline returns the first line of the text report.
+func headline(t *testing.T, d *result.Diff) string {
+	t.Helper()
+	var out strings.Builder
+	if err := report.Diff(&out, d, report.DiffOptions{Width: 10000}); err != nil {
+		t.Fatal(err)
+	}
+	line, _, _ := strings.Cut(out.String(), "\n")
+	return line
+}
+
 // TestHeadlineAgreesWithExitCode tries every combination of some results with each condition.
 func TestHeadlineAgreesWithExitCode(t *testing.T) {
 	call := func(c result.CallChange) func(*result.Diff) {
@@ -42,10 +53,10 @@ func TestHeadlineAgreesWithExitCode(t *testing.T) {
 				}
 			}
 			want := gate.Diff(d, []gate.Condition{condition})
-			label, _, _ := strings.Cut(report.Verdict(d), ":")
+			label, _, _ := strings.Cut(headline(t, d), ":")
 			got := implied[label]
 			if got != want && (got != "" || want != result.GatePassed) {
-				t.Errorf("--fail-on %s with results %b is %s, but the headline is %q", name, chosen, want, report.Verdict(d))
+				t.Errorf("--fail-on %s with results %b is %s, but the headline is %q", name, chosen, want, headline(t, d))
 			}
 		}
 	}
@@ -64,7 +75,7 @@ func TestHeadlineNamesHostsAndClients(t *testing.T) {
 		"3 hosts": {public, cart, fails("*", result.Sidecar, "c1", 11)},
 	} {
 		d := &result.Diff{Summary: result.DiffSummary{Proxies: 13, Changed: 12}, Calls: calls}
-		if got := report.Verdict(d); got != "BREAKING: requests to "+want+" will fail." {
+		if got := headline(t, d); got != "BREAKING: requests to "+want+" will fail." {
 			t.Errorf("got %q, want %s", got, want)
 		}
 	}

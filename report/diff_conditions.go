@@ -8,21 +8,10 @@ import (
 // reviewWarning is the kind of annotation for a result.Warning.
 const reviewWarning result.ChangeKind = "warning"
 
-// alert is a line below the verdict: a --fail-on condition that matched, the use of the budget, or a warning.
+// alert is a line with the figures of an environment: a --fail-on condition that matched, or the use of the budget.
 type alert struct {
 	style       textui.Style
 	label, text string
-}
-
-func (v *diffView) alerts() []alert {
-	alerts := v.conditionAlerts()
-	for _, w := range v.Warnings {
-		if w.Source.File != "" {
-			w.Text = w.Source.String() + ": " + w.Text
-		}
-		alerts = append(alerts, alert{textui.Warning, "Warning:", w.Text})
-	}
-	return alerts
 }
 
 // conditionAlerts have the figures of an environment's conditions.

@@ -1,0 +1,87 @@
+package report
+
+import (
+	"slices"
+
+	"github.com/mesh-audit/mesh-audit/audit/result"
+)
+
+// citations decide which files a finding cites for a resource. Each environment can have the resource in its own overlay.
+type citations struct {
+	own    sourcesByResource
+	merged []sourcesByResource // of each environment that has the finding; nil while the environments are still separate
+}
+
+// sourcesByResource has a resource's locations in the order in which a finding cites them. Its keys have no source.
+type sourcesByResource map[result.Ref][]result.Source
+
+// citing returns a view for wording one finding.
+func (v *diffView) citing(c *citations) *diffView {
+	cited := *v
+	cited.citations = c
+	cited.told = map[string]bool{}
+	return &cited
+}
+
+// located returns a resource with the locations of all environments of the finding, or with none until those are known.
+func (v *diffView) located(object result.Ref) result.Ref {
+	c := v.citations
+	source := object.Source
+	if c == nil || source.File == "" {
+		return object
+	}
+	object.Source = result.Source{}
+	if !slices.Contains(c.own[object], source) {
+		c.own[object] = append(c.own[object], source)
+	}
+	if c.merged == nil {
+		return object
+	}
+	position := slices.Index(c.own[object], source)
+	var locations []string
+	for _, other := range c.merged {
+		if sources := other[object]; position < len(sources) {
+			locations = append(locations, sources[position].String())
+		}
+	}
+	if locations = distinct(locations); len(locations) > 1 {
+		source = result.Source{File: listText(locations, namedEnvironments)}
+	}
+	object.Source = source
+	return object
+}
+
+// refText names a resource in a finding.
+func (v *diffView) refText(object result.Ref) string { return refText(v.located(object)) }
+
+func (v *diffView) causeText(c result.Cause) string {
+	c.Object = v.located(c.Object)
+	return causeText(c)
+}
+
+// cited returns an input with the lines that this report points to. The input can be nil.
+func (v *diffView) cited(in *result.Input) *result.Input {
+	if in == nil || !v.citesEdits && v.citations == nil {
+		return in
+	}
+	in = new(*in)
+	if v.citesEdits && in.EditedLine > 0 {
+		in.Head.Source.Line = in.EditedLine
+	}
+	if in.Head.IsZero() {
+		in.Base = v.located(in.Base)
+	}
+	in.Head = v.located(in.Head)
+	in.Parameters = v.located(in.Parameters)
+	return in
+}
+
+// declarationText is the cause of an unreachable request whose edit changes no proxy's input.
+func (v *diffView) declarationText(c *result.CallChange) string {
+	if len(c.KnownClients) == 0 {
+		return v.refText(c.Declaration.Object)
+	}
+	known := c.KnownClients[0]
+	known.Object = v.located(known.Object)
+	return knownClientText(known)
+}
