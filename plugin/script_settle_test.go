@@ -45,7 +45,6 @@ func requireWayToGreen(ts *testscript.TestScript, args []string, failed commandR
 	}
 	command := wordsOf(ts, match[1])
 	command = append(withoutFlag(command, "--var"), withFlag("--var", flagValues(args, "--var"))...) // reports omit the values
-	defer keepSettings(ts)()
 	accepted := runAside(ts, command)
 	defer removeWritten(ts, string(accepted.Stdout))
 	if accepted.Status != 0 {
@@ -86,17 +85,6 @@ func wordsOf(ts *testscript.TestScript, command string) []string {
 	words, err := exec.Command("sh", "-c", `printf '%s\0' `+command).Output()
 	ts.Check(err)
 	return strings.Split(strings.TrimSuffix(string(words), "\x00"), "\x00")
-}
-
-// keepSettings returns a function that restores the nearest settings file, in which --accept can raise a limit.
-func keepSettings(ts *testscript.TestScript) (restore func()) {
-	for dir := ts.MkAbs("."); strings.HasPrefix(dir, ts.Getenv("WORK")); dir = filepath.Dir(dir) {
-		name := filepath.Join(dir, ".mesh-audit.yaml")
-		if text, err := os.ReadFile(name); err == nil {
-			return func() { ts.Check(os.WriteFile(name, text, 0o666)) }
-		}
-	}
-	return func() {}
 }
 
 // removeWritten removes the listed files, and the directories that are then empty.

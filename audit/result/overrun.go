@@ -24,6 +24,8 @@ type Overrun struct {
 	Bytes          Growth `json:"bytes"`
 	// For a new workload, the removed workload that it replaces. The base size is then that of the removed workload.
 	Replaces string `json:"replaces,omitempty"`
+	// SmallestPeer is that of OneSided, for a new workload.
+	SmallestPeer int64 `json:"-"`
 	// BytesByInput has the inferred part of the growth that each input causes.
 	BytesByInput map[string]int64 `json:"-"`
 	// AcceptedBytes is the part of the growth that acceptance files cover, and Shares has the part of each entry.
@@ -48,7 +50,11 @@ type Budget struct {
 	// The workload with the largest proxy after the change, as "namespace/name"; not set for an assumed sidecar.
 	Workload string `json:"workload,omitempty"`
 	Bytes    int64  `json:"bytes"` // the configuration size of that proxy
-	// The limit that an acceptance file sets instead, in bytes.
+	// If that proxy is above the limit, the size to which later changes can enlarge it.
+	NextStep int64 `json:"nextStep,omitempty"`
+	// If most proxies are above the limit, a condition that suits them, such as "size>250kB".
+	SuggestedCondition string `json:"suggestedCondition,omitempty"`
+	// The limit that the "ceilings" of an acceptance file set instead, in bytes.
 	AcceptedLimit int64       `json:"acceptedLimit,omitempty"`
 	Accepted      *Acceptance `json:"accepted,omitempty"` // the entry with that limit
 }

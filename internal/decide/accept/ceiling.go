@@ -11,7 +11,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
 
-// Ceiling records the size> condition that a change sets in the settings, for checks that use the settings of an older revision.
+// Ceiling records the size> condition that a change set in the settings, for checks that use the settings of an older revision.
+// Stored files can have it, but --accept does not write it.
 type Ceiling struct {
 	Bytes int64 `yaml:"bytes"`
 	// Environments have that setting. They can include more than those of the file, which are the default.

@@ -29,7 +29,7 @@ type Scope struct {
 // ScopeOf returns the scope of an environment's check.
 func ScopeOf(ctx context.Context, e *settings.Environment) Scope {
 	scope := Scope{Environment: e.Name, HasSiblings: e.HasSiblings, BaseDir: e.BaseAcceptedDir}
-	scope.UsesSettings = e.ConditionSource.File != ""
+	scope.UsesSettings = e.ConditionSource.HasFile
 	places := input.NewPlaces(ctx)
 	for _, name := range slices.Concat(e.Sides.Filenames, e.Sides.AllKustomizations(), e.Sides.Rendering.Values) {
 		if inside := places.At(result.Source{File: name}).File; inside != "" {

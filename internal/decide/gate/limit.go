@@ -22,17 +22,29 @@ type limit struct {
 	isCeiling bool // it limits the size after the change, instead of the growth
 }
 
-// negligibleGrowth is the growth, in bytes, that a proxy above a ceiling can have. A longer timeout or label adds a few bytes.
-// A pod's endpoint with its metadata, a listener, a route and a cluster each add more.
-const negligibleGrowth = 64
+// ceilingStep is the factor between the ceilings of proxies that are already above the limit.
+const ceilingStep = 1.25
+
+// ceilingFor returns the limit or, for a size above it, the next step. The steps depend only on the limit, so small changes add up.
+func (l *limit) ceilingFor(bytes int64) int64 {
+	ceiling := l.amount
+	for ceiling < float64(bytes) {
+		ceiling = max(ceiling*ceilingStep, 1)
+	}
+	return int64(ceiling)
+}
+
+// ceilingOf returns the size that a proxy can reach in this change.
+func (l *limit) ceilingOf(o *result.Overrun) int64 {
+	return l.ceilingFor(max(o.Bytes.Base, o.SmallestPeer))
+}
 
 // isExceededBy is false for a size that does not grow, so a ceiling never blocks a reduction.
-func (l *limit) isExceededBy(g result.Growth) bool {
+func (l *limit) isExceededBy(o *result.Overrun) bool {
+	g := o.Bytes
 	switch {
-	case l.isCeiling && float64(g.Base) > l.amount:
-		return g.Delta() > negligibleGrowth
 	case l.isCeiling:
-		return g.Delta() > 0 && float64(g.Head) > l.amount
+		return g.Head > l.ceilingOf(o)
 	case !l.isPercent:
 		return float64(g.Delta()) > l.amount
 	case g.Base == 0:
@@ -54,7 +66,7 @@ func (l *limit) overruns(d *result.Diff) []result.Overrun {
 	default:
 		sizes = append(l.existingProxies(d), l.newProxies(d)...)
 	}
-	sizes = slices.DeleteFunc(sizes, func(o result.Overrun) bool { return !l.isExceededBy(o.Bytes) })
+	sizes = slices.DeleteFunc(sizes, func(o result.Overrun) bool { return !l.isExceededBy(&o) })
 	for i := range sizes {
 		sizes[i].Condition = l.condition
 	}
@@ -101,6 +113,7 @@ func (l *limit) newProxies(d *result.Diff) (sizes []result.Overrun) {
 	predecessor := predecessors(workloads, largestOfWorkloads(d.Gone))
 	for _, added := range workloads {
 		size := result.Overrun{Measure: result.MeasureNewProxy, Workload: added.WorkloadName(), Bytes: result.Growth{Head: added.Bytes.Total}}
+		size.SmallestPeer = added.SmallestPeer
 		if removed := predecessor[added]; removed != nil {
 			size.Replaces = removed.WorkloadName()
 			size.Bytes.Base = removed.Bytes.Total
@@ -160,8 +173,14 @@ func (l *limit) overrunText(o *result.Overrun) string {
 	if o.Replaces != "" {
 		remarks = append(remarks, "which replaces "+o.Replaces)
 	}
-	if l.isCeiling && float64(o.Bytes.Base) > l.amount {
-		remarks = append(remarks, "already above the limit")
+	if l.isCeiling {
+		step := "and held to " + textui.BytesBeside(l.ceilingOf(o), o.Bytes.Head)
+		switch {
+		case float64(o.Bytes.Base) > l.amount:
+			remarks = append(remarks, "already above the limit "+step)
+		case float64(o.SmallestPeer) > l.amount:
+			remarks = append(remarks, "whose namespace is already above the limit "+step)
+		}
 	}
 	if len(remarks) > 0 {
 		workload += " (" + strings.Join(remarks, ", ") + ")"
@@ -172,7 +191,7 @@ func (l *limit) overrunText(o *result.Overrun) string {
 	case o.Measure == result.MeasureMemory:
 		return "the proxy memory of " + workload + " " + memoryGrowthText(o.Bytes)
 	case o.Measure == result.MeasureNewProxy && o.Replaces == "":
-		return "the new proxy of " + workload + " gets " + textui.BytesBeside(o.Bytes.Head, int64(l.amount)) + " of configuration"
+		return "the new proxy of " + workload + " gets " + textui.BytesBeside(o.Bytes.Head, l.ceilingOf(o)) + " of configuration"
 	default:
 		return "the configuration of " + workload + " " + l.growthText(o)
 	}
@@ -184,7 +203,7 @@ func (l *limit) growthText(o *result.Overrun) string {
 	percent := fmt.Sprintf("%.1f", o.Bytes.Percent())
 	switch {
 	case l.isCeiling:
-		size = textui.BytesBeside(o.Bytes.Head, int64(l.amount))
+		size = textui.BytesBeside(o.Bytes.Head, l.ceilingOf(o))
 	case l.isPercent:
 		percent = textui.DecimalBeside(o.Bytes.Percent(), l.amount)
 	default:

@@ -31,12 +31,13 @@ func SettleOverruns(d *result.Diff, conditions []Condition) {
 	for _, c := range conditions {
 		for i := range d.Overruns {
 			o := &d.Overruns[i]
-			remaining := result.Growth{Base: o.Bytes.Base + o.AcceptedBytes, Head: o.Bytes.Head}
+			remaining := *o
+			remaining.Bytes.Base += o.AcceptedBytes
 			switch {
 			case o.Condition != c.text:
 			case c.limit.isBelowAcceptedCeiling(d, o.Bytes):
 				o.Accepted = d.Budget.Accepted
-			case c.limit.isExceededBy(remaining):
+			case c.limit.isExceededBy(&remaining):
 				o.Accepted = nil
 			}
 		}

@@ -16,6 +16,7 @@ func (c *comparer) oneSided(list []*result.Proxy, has, lacks *side) []result.One
 	for i := range lacks.Proxies {
 		left[workloadOf(lacks.Audit, &lacks.Proxies[i])]++
 	}
+	smallest := smallestProxies(lacks)
 	index := map[string]int{}
 	var out []result.OneSided
 	for _, p := range list {
@@ -28,6 +29,7 @@ func (c *comparer) oneSided(list []*result.Proxy, has, lacks *side) []result.One
 			index[p.Group] = i
 			one := result.OneSided{Kind: p.Kind, Namespace: p.Namespace, Workload: p.Workload, Bytes: has.groups[p.Group].Bytes, Cluster: p.Cluster}
 			one.Idle = p.Idle
+			one.SmallestPeer = smallest[peersOf(p)]
 			one.AssumedGateway = p.AssumedGateway
 			if p.Workload != "" {
 				one.Left = left[workloadOf(has.Audit, p)]
@@ -45,6 +47,24 @@ func (c *comparer) oneSided(list []*result.Proxy, has, lacks *side) []result.One
 			cmp.Compare(x.Cluster, y.Cluster))
 	})
 	return out
+}
+
+// peers identifies the proxies of one kind in one namespace.
+type peers struct{ cluster, namespace, kind string }
+
+func peersOf(p *result.Proxy) peers { return peers{p.Cluster, p.Namespace, p.Kind} }
+
+// smallestProxies returns the smallest configuration in each set of peers. It ignores assumed proxies.
+func smallestProxies(s *side) map[peers]int64 {
+	smallest := map[peers]int64{}
+	for i := range s.Proxies {
+		p := &s.Proxies[i]
+		if g := s.groups[p.Group]; g != nil && p.AssumedFor == "" && !p.AssumedGateway {
+			key := peersOf(p)
+			smallest[key] = min(g.Bytes.Total, cmp.Or(smallest[key], g.Bytes.Total))
+		}
+	}
+	return smallest
 }
 
 // causesOf are the inputs for which proxies come or go: their workload or Pods
