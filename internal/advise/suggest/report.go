@@ -37,6 +37,8 @@ type Report struct {
 	Ranking []Change `json:"ranking,omitempty"`
 	// The alternative of moving to ambient mode.
 	Ambient *migration.Plan `json:"ambient,omitempty"`
+	// With --check, the namespaces without a Sidecar that receive at least 1% of all configuration, largest first.
+	Unscoped []Unscoped `json:"unscoped,omitempty"`
 	// Hosts that existing Sidecars list, but that no workload is known to need.
 	Unused []UnusedHosts `json:"unused,omitempty"`
 
@@ -80,6 +82,8 @@ type Report struct {
 	applied func() (*audit.Computation, error) // the mesh with the listed proposals
 	// The kubeconfig context, if a live cluster was read.
 	Context string `json:"context,omitempty"`
+	// The settings that --set-mesh and --set-env simulate, as those flags.
+	Simulated []string `json:"simulated,omitempty"`
 }
 
 // Change summarizes the proposed Sidecars, or one note.

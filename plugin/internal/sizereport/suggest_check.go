@@ -46,6 +46,7 @@ func CheckText(p *textui.Printer, r *suggest.Report, command Commands, all bool)
 	printAcknowledged(p, signs.Acknowledged, rows)
 	printOmittedHostNotes(p, signs.Notes, rows)
 	printTrafficNotes(p, signs.Notes, names)
+	printUnscoped(p, r, rows)
 	printUnwatched(p, signs, names)
 	if !needsLogs && len(signs.Unwatched) > 0 {
 		p.Blank()
