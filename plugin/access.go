@@ -181,6 +181,7 @@ func clientFilter(g *global, m *audit.Mesh, name string, diagnostics []result.Di
 
 func (f *accessFlags) print(g *global, r *result.AccessReport, service string) error {
 	r.Context = g.context
+	r.Simulated = g.header.Simulated()
 	out := g.streams.Out
 	switch f.output {
 	case "json":

@@ -342,6 +342,7 @@ func estimateSavings(
 
 func (f *capacityFlags) print(g *global, c *result.Capacity) error {
 	c.Context = g.context
+	c.Simulated = g.header.Simulated()
 	out := g.streams.Out
 	switch f.output {
 	case "json":

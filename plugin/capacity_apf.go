@@ -105,6 +105,7 @@ func (f *fairnessFlags) run(ctx context.Context, g *global) error {
 
 func (f *fairnessFlags) print(g *global, q fairness.Question, answer *result.Fairness) error {
 	answer.Context = g.context
+	answer.Simulated = g.header.Simulated()
 	var err error
 	switch f.output {
 	case "json":

@@ -184,6 +184,7 @@ func (f *simulateFlags) override(i *result.Istiod) {
 
 func (f *simulateFlags) print(g *global, s *result.Simulation, diagnostics []result.Diagnostic, memory report.PodMemory) error {
 	s.Context = g.context
+	s.Simulated = g.header.Simulated()
 	switch f.output {
 	case "html":
 		return report.SimulationHTML(g.streams.Out, s, f.input.describe(g), diagnostics, memory)

@@ -18,9 +18,13 @@ func (f *inputFlags) describe(g *global, args ...string) string {
 	return text + f.describeFilters(g, args...)
 }
 
-// describeFilters lists the arguments and flags that select a part of the report, the traffic files, the date and the version.
+// describeFilters lists the simulated settings, the arguments and flags that select a part of the report, the traffic files,
+// the date and the version.
 func (f *inputFlags) describeFilters(g *global, args ...string) string {
 	var sentences []string
+	if text := g.header.SimulatedText(); text != "" {
+		sentences = append(sentences, "Simulated: "+text+".")
+	}
 	for _, name := range []string{"namespace", "selector", "filter-namespace", "rule", "skip", "baseline", "type", "canary", "top"} {
 		if values := f.changedValues(name); values != "" {
 			prefix := "--" + name

@@ -294,6 +294,7 @@ func (o *explainOptions) run(ctx context.Context, g *global, arguments []string)
 	}
 	e := answer.Explanation
 	e.Context = g.context
+	e.Simulated = g.header.Simulated()
 	e.Gaps = append(gate.Limits(in.Diagnostics, in.Templates), e.Gaps...)
 	result.RenameCluster("", m.LocalName(), e)
 	err = o.print(g, e, func() error {

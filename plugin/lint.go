@@ -277,6 +277,7 @@ func (f *lintFlags) commandFor(rules []string) string {
 
 func (f *lintFlags) print(ctx context.Context, g *global, l *result.Lint, in *input.Mesh) error {
 	l.Context = g.context
+	l.Simulated = g.header.Simulated()
 	root := sync.OnceValue(func() *input.Places { return input.NewPlaces(ctx) }) // starts Git, which most formats do not need
 	places := func(s result.Source, _ bool) result.Source { return root().In(in, s) }
 	switch f.output {

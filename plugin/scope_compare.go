@@ -51,6 +51,7 @@ func (f *scopeFlags) compareProxies(ctx context.Context, g *global, names []stri
 		return unreadError(err)
 	}
 	comparison.Diagnostics, comparison.Context = in.Diagnostics, g.context
+	comparison.Simulated = g.header.Simulated()
 	if err := o.printComparison(g, comparison, a, in); err != nil {
 		return unreadError(fmt.Errorf("cannot write the report: %w", err))
 	}

@@ -84,7 +84,10 @@ func (o *scopeOptions) reportHosts(g *global, in *input.Mesh, argument string, h
 	}
 	needsOneHost := o.output == "json" || o.output == "yaml"
 	isAmbiguous := needsOneHost && len(hosts) > 1
-	if !o.allowsHostReport() || isAmbiguous {
+	switch {
+	case o.output == "html":
+		question.misuse = noPageError(argument)
+	case !o.allowsHostReport() || isAmbiguous:
 		question.misuse = usageError("%s is not a proxy. Use --host with %s", argument, strings.Join(hosts, " or "))
 	}
 	return question.answer(g, in)
@@ -184,6 +187,7 @@ func (q hostQuestion) answer(g *global, in *input.Mesh) error {
 	if isData {
 		sayUnread(g, a)
 		reports[0].Context = g.context
+		reports[0].Simulated = g.header.Simulated()
 		result.RenameCluster("", computed.Mesh().LocalName(), reports[0])
 		err = write(g.streams.Out, reports[0])
 	} else {

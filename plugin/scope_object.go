@@ -125,6 +125,8 @@ func (o *scopeOptions) namedObject(g *global, in *input.Mesh) (object *snapshot.
 	switch {
 	case object == nil && noProxy == nil && result.LeftOut(in.Diagnostics):
 		return nil, unreadError(fmt.Errorf("%w\nA part of the input that could not be read might define it", err))
+	case object != nil && o.output == "html":
+		return nil, noPageError(o.objects[0].typed)
 	case object == nil, noProxy != nil && isProxyQuestion:
 		return nil, cmp.Or(noProxy, err)
 	case isProxyQuestion && (object.Kind != "ServiceEntry" || o.host != ""):
@@ -134,6 +136,10 @@ func (o *scopeOptions) namedObject(g *global, in *input.Mesh) (object *snapshot.
 		g.notef("note: %s selects no pods with a proxy. Showing which proxies receive it.", o.objects[0].typed)
 	}
 	return object, nil
+}
+
+func noPageError(argument string) error {
+	return usageError("the report of %s has no HTML page. Use -o text, json or yaml. For the page of the whole mesh, omit %[1]s", argument)
 }
 
 // reportObject reports which proxies a resource configures.

@@ -126,6 +126,7 @@ func (o *scopeOptions) reportPushes(ctx context.Context, g *global) error {
 	r.Gaps = last.Audit.Gaps
 	r.Diagnostics = head.Diagnostics
 	r.Context = g.context
+	r.Simulated = g.header.Simulated()
 	if err := o.printPushes(g, r); err != nil {
 		return unreadError(fmt.Errorf("cannot write the report: %w", err))
 	}

@@ -76,6 +76,7 @@ func (o *scopeOptions) reportGrowth(ctx context.Context, g *global) error {
 		g.notef("note: no proxies are selected, either in the snapshot or now")
 	}
 	r.Context = g.context
+	r.Simulated = g.header.Simulated()
 	readsManifests := !livecluster.IsSourceOf(current.Snapshot) || g.sources.On != ""
 	r.FromManifests = readsManifests && livecluster.IsSourceOf(earlier.Snapshot)
 	if r.FromManifests && (o.output == "json" || o.output == "yaml") {

@@ -381,6 +381,7 @@ func (f *suggestFlags) writesManifests() bool { return f.output == "yaml" || f.u
 
 func (f *suggestFlags) print(g *global, r *suggest.Report, command sizereport.Commands) error {
 	r.Context = g.context
+	r.Simulated = g.header.Simulated()
 	switch f.output {
 	case "yaml":
 		return r.WriteYAML(f.Secrets.Writer(g.streams.Out))

@@ -72,6 +72,7 @@ func (f *suggestFlags) runAmbient(cmd *cobra.Command, g *global, in *input.Mesh)
 	}
 	f.describeInput(r, in)
 	r.Context = g.context
+	r.Simulated = g.header.Simulated()
 	outcome := gate.Mesh(false, r.Diagnostics, r.Gaps)
 	if outcome == result.GateIncomplete && !f.Force {
 		r.Ambient.Withhold()

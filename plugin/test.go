@@ -347,6 +347,7 @@ func workloadOf(p *result.Proxy) string {
 
 func (f *testFlags) print(ctx context.Context, g *global, t *result.TestReport) error {
 	t.Context = g.context
+	t.Simulated = g.header.Simulated()
 	out := g.streams.Out
 	switch f.output {
 	case "json":

@@ -360,6 +360,7 @@ func (o *verifyOptions) compare(ctx context.Context, g *global, a *result.Audit,
 
 func (o *verifyOptions) report(g *global, a *result.Audit, v *result.Verification) error {
 	v.Context = g.context
+	v.Simulated = g.header.Simulated()
 	var err error
 	switch o.output {
 	case "json":

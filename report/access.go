@@ -208,7 +208,7 @@ func mergeTargets(byTarget [][][]string) (merged [][][]string, counts []int) {
 // AccessMarkdown writes the table of Access as Markdown. It is never longer than a GitHub comment can be.
 func AccessMarkdown(out io.Writer, r *result.AccessReport) error {
 	m := &markdown{left: markdownLimit - markdownTail}
-	m.add("### mesh-audit access\n\n" + plain(accessHeadline(r)) + "\n")
+	m.add("### mesh-audit access\n\n" + simulatedParagraph(r.Simulated) + plain(accessHeadline(r)) + "\n")
 	m.unread(unreadHeading, r.Diagnostics, r.Gaps)
 	if len(r.Unreachable) > 0 {
 		m.add("\n**" + unreachableLabel + "** " + plain(unreachableText(r, namedRequests)) + "\n")

@@ -58,6 +58,7 @@ func withoutApproval(parts []part, gaps []result.Gap) []part {
 // CapacityMarkdown writes the capacity report as Markdown.
 func CapacityMarkdown(out io.Writer, c *result.Capacity) error {
 	w := &errWriter{w: out}
+	_, w.err = io.WriteString(out, simulatedParagraph(c.Simulated))
 	w.markdown(unreadParts(c.Gaps, false))
 	for i := range c.Istiods {
 		w.markdown(withoutApproval(capacityParts(&c.Istiods[i], false, false), c.Gaps))

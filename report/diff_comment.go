@@ -95,7 +95,11 @@ func newComment(l *findingList, limits commentLimits) *comment {
 }
 
 func (c *comment) complete() *comment {
-	c.add(strings.TrimSuffix("### mesh-audit: "+plain(listText(c.list.differing, namedEnvironments)), ": ") + "\n")
+	heading := strings.TrimSuffix("### mesh-audit: "+plain(listText(c.list.differing, namedEnvironments)), ": ")
+	if flags := c.list.simulated; len(flags) > 0 {
+		heading += " (simulated: " + code(strings.Join(flags, " ")) + ")"
+	}
+	c.add(heading + "\n")
 	c.findings(true)
 	for _, offer := range c.list.acceptOffers() {
 		if offer.isLikely {

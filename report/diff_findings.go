@@ -107,11 +107,12 @@ type findingList struct {
 	outcomes  []*changeFinding // of the environments without a problem
 	notes     []*changeFinding
 	differing []string // the environments that have any difference
+	simulated []string // see result.Diff
 }
 
 // listFindings is the only place that merges environments. If namesAllCauses is set, no list of causes is shortened.
 func listFindings(d *result.Diff, namesAllCauses bool) *findingList {
-	l := &findingList{}
+	l := &findingList{simulated: d.Simulated}
 	var all []*changeFinding
 	environments := environmentsOf(d)
 	for _, e := range environments {

@@ -69,6 +69,9 @@ func (o DataOptions) members(a *result.Audit) []member {
 	if a.Context != "" {
 		out = append(out, member{name: "context", value: a.Context})
 	}
+	if len(a.Simulated) > 0 {
+		out = append(out, member{name: "simulated", value: a.Simulated})
+	}
 	return out
 }
 

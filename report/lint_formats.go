@@ -143,7 +143,7 @@ func refSource(r result.Ref) string {
 // LintMarkdown writes a comment for a pull request, never longer than GitHub takes.
 func LintMarkdown(out io.Writer, l *result.Lint) error {
 	var text strings.Builder
-	text.WriteString("### mesh-audit lint\n\n" + plain(lintSummary(l)) + "\n\n")
+	text.WriteString("### mesh-audit lint\n\n" + simulatedParagraph(l.Simulated) + plain(lintSummary(l)) + "\n\n")
 	if l.LimitedRulesCommand != "" {
 		text.WriteString(plain(runSkippedChecks+" "+l.LimitedRulesCommand) + "\n\n")
 	}

@@ -22,6 +22,8 @@ type AccessReport struct {
 	Diagnostics []Diagnostic   `json:"diagnostics,omitempty"`
 	// The kubeconfig context, if a live cluster was read.
 	Context string `json:"context,omitempty"`
+	// The settings that --set-mesh and --set-env simulate, as those flags.
+	Simulated []string `json:"simulated,omitempty"`
 }
 
 // AccessSummary counts the selected destinations. Except for externalHosts, it counts Kubernetes Services.

@@ -13,6 +13,8 @@ type Capacity struct {
 	Gaps       []Gap    `json:"gaps"`
 	// The kubeconfig context, if a live cluster was read.
 	Context string `json:"context,omitempty"`
+	// The settings that --set-mesh and --set-env simulate, as those flags.
+	Simulated []string `json:"simulated,omitempty"`
 }
 
 // Origin says where a figure comes from.

@@ -18,6 +18,8 @@ type Fairness struct {
 	Gaps []Gap      `json:"gaps"`
 	// The kubeconfig context, if a live cluster was read.
 	Context string `json:"context,omitempty"`
+	// The settings that --set-mesh and --set-env simulate, as those flags.
+	Simulated []string `json:"simulated,omitempty"`
 }
 
 // Asker is a client of the API server.

@@ -27,6 +27,8 @@ type Lint struct {
 	LimitedRulesCommand string `json:"limitedRulesCommand,omitempty"`
 	// The kubeconfig context, if a live cluster was read.
 	Context string `json:"context,omitempty"`
+	// The settings that --set-mesh and --set-env simulate, as those flags.
+	Simulated []string `json:"simulated,omitempty"`
 }
 
 // Unjudged is a lint check that could not be completed, for example because it needs a resource outside the input.

@@ -18,6 +18,8 @@ type ProxyMemory struct {
 	WorkersAssumed bool `json:"workersAssumed,omitempty"`
 	// True if the limit is Istio's default, because the installation is not in the input.
 	LimitAssumed bool `json:"limitAssumed,omitempty"`
+	// True if the proxy may need more memory than its limit, which lint reports as MA4006.
+	MayExceedLimit bool `json:"mayExceedLimit,omitempty"`
 	// True for a ztunnel that represents every node, because the input has no Nodes.
 	PerNode bool `json:"perNode,omitempty"`
 	// For ztunnel, the number of ambient pods on its node. Pods without a node are spread evenly.

@@ -21,6 +21,8 @@ type ProxyComparison struct {
 	Diagnostics []Diagnostic         `json:"diagnostics,omitempty"` // input that could not be used
 	// The kubeconfig context, if a live cluster was read.
 	Context string `json:"context,omitempty"`
+	// The settings that --set-mesh and --set-env simulate, as those flags.
+	Simulated []string `json:"simulated,omitempty"`
 }
 
 // ComparedProxy is one of the two proxies of a ProxyComparison.

@@ -12,6 +12,8 @@ type Simulation struct {
 	Gaps       []Gap       `json:"gaps"`
 	// The kubeconfig context, if a live cluster was read.
 	Context string `json:"context,omitempty"`
+	// The settings that --set-mesh and --set-env simulate, as those flags.
+	Simulated []string `json:"simulated,omitempty"`
 }
 
 // Simulated is the simulation of one revision. Times are in seconds since the event.

@@ -15,6 +15,8 @@ type TestReport struct {
 	Gaps        []Gap        `json:"gaps,omitempty"` // limitations that make the test run incomplete
 	// The kubeconfig context, if a live cluster was read.
 	Context string `json:"context,omitempty"`
+	// The settings that --set-mesh and --set-env simulate, as those flags.
+	Simulated []string `json:"simulated,omitempty"`
 }
 
 // CallTest is the result of one test.

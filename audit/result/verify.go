@@ -14,6 +14,8 @@ type Verification struct {
 	Totals     VerifiedTotals `json:"totals"`
 	// The kubeconfig context, if a live cluster was read.
 	Context string `json:"context,omitempty"`
+	// The settings that --set-mesh and --set-env simulate, as those flags.
+	Simulated []string `json:"simulated,omitempty"`
 }
 
 // VerifiedTotals counts the proxies that match the prediction, differ from it or could not be read.

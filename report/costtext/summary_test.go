@@ -1,6 +1,8 @@
 package costtext
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -32,5 +34,32 @@ func TestControlPlanes(t *testing.T) {
 		if got := ControlPlanes(&result.MeshInfo{ControlPlanes: planes}); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+func TestCompleteRankingHasEachResourceOnce(t *testing.T) {
+	service := func(namespace, name string) result.Ref {
+		return result.Ref{Kind: "Service", Namespace: namespace, Name: name}
+	}
+	costs := &result.Costs{
+		Largest: []result.ResourceCost{
+			{Object: service("jobs", "a"), Total: 60, Merged: 2}, {Object: service("shop", "web"), Total: 50},
+			{Object: service("x", "c"), Total: 75, Merged: 2, Namespaces: 2},
+		},
+		Resources: []result.ResourceCost{
+			{Object: service("shop", "web"), Total: 50, LargestRow: 2}, {Object: service("x", "c"), Total: 40, LargestRow: 3},
+			{Object: service("y", "d"), Total: 35, LargestRow: 3}, {Object: service("jobs", "a"), Total: 30, LargestRow: 1},
+			{Object: service("jobs", "b"), Total: 30, LargestRow: 1}, {Object: service("z", "e"), Total: 1},
+		},
+	}
+	var got []string
+	for _, row := range CompleteRanking(costs) {
+		got = append(got, fmt.Sprint(row.Name, row.Members))
+	}
+	want := []string{
+		"2 Services in jobs[Service jobs/a Service jobs/b]", "Service shop/web[]", "Service x/c[]", "Service y/d[]", "Service z/e[]",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -8,9 +8,10 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 )
 
-// MemoryWarnings describes the large uses of proxy memory that have a better remedy than less configuration.
+// MemoryWarnings describes the proxies that may exceed their limits, and the large uses of memory that less configuration does not fix.
 func MemoryWarnings(proxies []result.Proxy) []string {
-	return slices.DeleteFunc([]string{UnexplainedMemory(proxies), workerMemory(proxies)}, func(text string) bool { return text == "" })
+	warnings := []string{exceededLimits(proxies), UnexplainedMemory(proxies), workerMemory(proxies)}
+	return slices.DeleteFunc(warnings, func(text string) bool { return text == "" })
 }
 
 // workerMemory is empty unless fewer worker threads would save at least a fifth of the estimated memory.

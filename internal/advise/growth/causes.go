@@ -1,12 +1,14 @@
 package growth
 
 import (
+	"math"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
 	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/overlay"
 	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
@@ -14,32 +16,69 @@ import (
 // VersionSetting stands for the Istio version in Cause.Settings.
 const VersionSetting = "the Istio version"
 
-// measureCauses gives the earlier mesh the current settings and Sidecars, one kind after another, and predicts it each time.
+// adoption copies one kind of setting between two versions of a cluster.
+type adoption func(into, from *snapshot.Snapshot)
+
+// measureCauses undoes the changes to Sidecars and settings on the current mesh, one kind after another, and predicts it each time.
+// The current mesh has the edits that came with a setting, such as the labels that discoverySelectors match.
 func (t *tally) measureCauses(earlier, current *snapshot.Snapshot, selected audit.Selection) error {
 	variables, fields := changedSettings(t.planes[before], t.planes[after])
-	bytes := t.report.Bytes.Before
+	total := t.report.Bytes
+	bytes := total.After
 	for _, step := range []struct {
 		Cause
 		isChanged bool
-		adopt     func(into, from *snapshot.Snapshot)
+		adopt     adoption
 	}{
-		{Cause{Kind: IstiodSettings, Settings: variables}, len(variables) > 0, adoptIstiods},
+		{Cause{Kind: Sidecars}, hasOtherSidecars(earlier, current), adoptSidecars},
 		{Cause{Kind: MeshSettings, Settings: fields}, len(fields) > 0, adoptMeshConfig},
-		{Cause{Kind: Sidecars}, hasOtherSidecars(earlier, current), func(into, from *snapshot.Snapshot) { into.Sidecars = from.Sidecars }},
+		{Cause{Kind: IstiodSettings, Settings: variables}, len(variables) > 0, adoptIstiods},
 	} {
 		if !step.isChanged {
 			continue
 		}
-		earlier = inAllClusters(earlier, current, step.adopt)
-		a, err := audit.Run(earlier, audit.Options{Select: selected, Brief: true, Sizes: true})
+		undone := inAllClusters(current, earlier, step.adopt)
+		if step.Kind != Sidecars { // pods might have restarted with the settings
+			undone = overlay.Moved(current, undone)
+		}
+		undoneBytes, err := sizeOf(undone, selected)
 		if err != nil {
 			return err
 		}
-		step.Bytes = a.Mesh.Totals.Bytes - bytes
-		bytes = a.Mesh.Totals.Bytes
-		t.report.Causes = append(t.report.Causes, step.Cause)
+		step.Bytes = bytes - undoneBytes
+		if isSuspect := magnitude(step.Bytes) > suspectFactor*magnitude(total.Delta()); isSuspect {
+			// The earlier setting might need something that was removed with it, so also apply the change to the snapshot.
+			appliedBytes, err := sizeOf(inAllClusters(earlier, current, step.adopt), selected)
+			if err != nil {
+				return err
+			}
+			step.Bytes = commonEffect(step.Bytes, appliedBytes-total.Before)
+		}
+		if step.Bytes == bytes-undoneBytes {
+			current = undone
+			bytes = undoneBytes
+		}
+		t.report.Causes = slices.Insert(t.report.Causes, 0, step.Cause)
 	}
 	return nil
+}
+
+// suspectFactor is how far a cause can exceed the total change before it is measured a second time. Other growth can offset a saving.
+const suspectFactor = 1.1
+
+func magnitude(bytes int64) float64 { return math.Abs(float64(bytes)) }
+
+// commonEffect returns the part of a change in size that two measurements agree on.
+func commonEffect(a, b int64) int64 {
+	return max(min(a, b), 0) + min(max(a, b), 0)
+}
+
+func sizeOf(snap *snapshot.Snapshot, selected audit.Selection) (int64, error) {
+	a, err := audit.Run(snap, audit.Options{Select: selected, Brief: true, Sizes: true})
+	if err != nil {
+		return 0, err
+	}
+	return a.Mesh.Totals.Bytes, nil
 }
 
 // changedSettings compares the revisions that exist on both sides.
@@ -70,18 +109,27 @@ func appendChanged(names []string, earlier, current map[string]string) []string 
 	return names
 }
 
-func inAllClusters(earlier, current *snapshot.Snapshot, adopt func(into, from *snapshot.Snapshot)) *snapshot.Snapshot {
-	out := earlier
-	for name, from := range current.Clusters() {
-		isShared := name == "" || slices.ContainsFunc(earlier.Remotes, func(r snapshot.Remote) bool { return r.Name == name })
+func inAllClusters(into, from *snapshot.Snapshot, adopt adoption) *snapshot.Snapshot {
+	out := into
+	for name, source := range from.Clusters() {
+		isShared := name == "" || slices.ContainsFunc(into.Remotes, func(r snapshot.Remote) bool { return r.Name == name })
 		if !isShared {
 			continue
 		}
 		cluster := *out.In(name)
-		adopt(&cluster, from)
+		adopt(&cluster, source)
 		out = out.WithCluster(name, &cluster)
 	}
 	return out
+}
+
+// adoptSidecars keeps the Sidecars of a namespace that only one version has, because they came with its proxies.
+func adoptSidecars(into, from *snapshot.Snapshot) {
+	isShared := func(s snapshot.Config[*networking.Sidecar]) bool {
+		return from.Has(snapshot.Key{Kind: "Namespace", Name: s.Namespace})
+	}
+	into.Sidecars = slices.Concat(from.Sidecars, slices.DeleteFunc(slices.Clone(into.Sidecars), isShared))
+	slices.SortFunc(into.Sidecars, func(a, b snapshot.Config[*networking.Sidecar]) int { return a.Key().Compare(b.Key()) })
 }
 
 func adoptIstiods(into, from *snapshot.Snapshot) {
@@ -98,12 +146,12 @@ func adoptIstiods(into, from *snapshot.Snapshot) {
 	into.Overrides.IstioVersion = from.Overrides.IstioVersion
 }
 
-// adoptMeshConfig keeps the ConfigMaps of revisions that were removed.
+// adoptMeshConfig keeps the ConfigMaps of revisions that the other version lacks.
 func adoptMeshConfig(into, from *snapshot.Snapshot) {
-	removed := slices.DeleteFunc(slices.Clone(into.ConfigMaps), func(cm snapshot.ConfigMap) bool {
+	own := slices.DeleteFunc(slices.Clone(into.ConfigMaps), func(cm snapshot.ConfigMap) bool {
 		return snapshot.Find(from.ConfigMaps, cm.Key()) != nil || len(into.Istiods) < 2
 	})
-	into.ConfigMaps = slices.Concat(from.ConfigMaps, removed)
+	into.ConfigMaps = slices.Concat(from.ConfigMaps, own)
 	slices.SortFunc(into.ConfigMaps, func(a, b snapshot.ConfigMap) int { return a.Key().Compare(b.Key()) })
 	into.Overrides.MeshConfigYAML = from.Overrides.MeshConfigYAML
 	into.Overrides.MeshSettings = from.Overrides.MeshSettings

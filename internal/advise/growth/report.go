@@ -8,6 +8,8 @@ type Report struct {
 	APIVersion string `json:"apiVersion"`
 	Kind       string `json:"kind"`
 	Context    string `json:"context,omitempty"` // the kubeconfig context, if a cluster was read
+	// The settings that --set-mesh and --set-env simulate, as those flags.
+	Simulated []string `json:"simulated,omitempty"`
 	// True if a cluster's snapshot is compared with manifests, which might not be applied to the cluster.
 	FromManifests bool `json:"fromManifests,omitempty"`
 	Received
@@ -23,7 +25,7 @@ type Report struct {
 	// The changes in "resources" and "sharedBytes" add up to the change in "bytes".
 	Resources []Resource `json:"resources"`
 	Shared    Change     `json:"sharedBytes"` // configuration that no single resource causes
-	// The measured effects of changed settings and Sidecars. Each is applied to the snapshot after those before it.
+	// The measured effects of changed settings and Sidecars. Each is undone on the current mesh, from the last to the first.
 	Causes []Cause `json:"causes,omitempty"`
 	// The side "base" is the snapshot.
 	Gaps        []result.Gap        `json:"gaps"`

@@ -34,6 +34,8 @@ type Report struct {
 	Diagnostics  []result.Diagnostic `json:"diagnostics,omitempty"`
 	// The kubeconfig context, if a live cluster was read.
 	Context string `json:"context,omitempty"`
+	// The settings that --set-mesh and --set-env simulate, as those flags.
+	Simulated []string `json:"simulated,omitempty"`
 }
 
 // Present returns the period that describes istiod's current load.

@@ -62,6 +62,9 @@ func (x *objectExplainer) rowOf(p *mesh.Proxy, group *result.Group) result.HostG
 		row.Because = result.Cause{Text: "its routes apply to the proxy"}
 	case row.Knows && row.Because.Text == "":
 		row.Because = result.Cause{Text: "the proxy's configuration includes it"}
+		if why, isMerged := x.whyMerged(p, group); isMerged {
+			row.Because = result.Cause{Object: why.Object, Text: "istiod merges it with another rule for the host"}
+		}
 	case row.Knows:
 	case p.Kind == mesh.ZtunnelProxy && x.setsAmbientMTLS():
 		row.Knows, row.Because = true, result.Cause{Text: "it sets the mTLS mode of pods in ambient mode"}
@@ -85,7 +88,7 @@ func (x *objectExplainer) deploys(p *mesh.Proxy) bool {
 	return x.object.Kind == snapshot.GatewayKind && p.Namespace == x.object.Namespace && p.Labels.Get(scope.GatewayNameLabel) == x.object.Name
 }
 
-// whyMerged finds a rule that is part of another, because the prediction names only the first of merged rules.
+// whyMerged finds a rule that is part of another, which the prediction names only for its own subsets and traffic policy.
 func (x *objectExplainer) whyMerged(p *mesh.Proxy, group *result.Group) (why result.Cause, isMerged bool) {
 	if p.Kind == mesh.ZtunnelProxy || !x.mayBeMerged {
 		return why, false

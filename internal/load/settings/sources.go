@@ -24,6 +24,8 @@ type Sources struct {
 	Cluster     bool   // a mesh is read from the cluster
 	Remotes     []string
 	Traffic     []TrafficFile // of the setting
+	// Simulated has --set-mesh and --set-env of the command line. The same keys in the settings describe the real mesh.
+	Simulated []string
 }
 
 // HasManifests reports whether the input includes files, Helm releases or the output of --render.
@@ -47,7 +49,7 @@ func sourcesOf(environment string, sides *input.Sides) Sources {
 	s := Sources{
 		Environment: environment, Manifests: slices.Concat(sides.Filenames, sides.AllKustomizations()),
 		Generated: sides.Rendering.Generator.Command != "", Demo: sides.Demo, On: sides.On, Base: sides.Base, Head: sides.Head,
-		Releases: sides.Rendering.OnlyReleases,
+		Releases: sides.Rendering.OnlyReleases, Simulated: input.SimulatedFlags(sides.Istiod.MeshSettings, sides.Istiod.Env),
 	}
 	s.Cluster = s.On == Live || s.On == "" && s.Demo == "" && !s.HasManifests()
 	for _, remote := range slices.Concat(sides.Remotes, sides.BaseRemotes, sides.HeadRemotes) {
@@ -101,11 +103,13 @@ func (r *Request) resolve() (*Resolved, error) {
 	if r.hasGenerator() {
 		file = file.ForGenerator()
 	}
+	typed := sourcesOf(name, &r.Sides)
 	err = r.applyInput(file, name)
 	if err != nil {
 		return nil, err
 	}
 	sources := sourcesOf(name, &r.Sides)
+	sources.Simulated = typed.Simulated
 	sources.Unchecked = top.otherEnvironments(name, r.hasGenerator())
 	if !r.NoSavedTraffic {
 		sources.Traffic = file.TrafficFiles()

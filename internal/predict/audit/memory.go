@@ -50,6 +50,7 @@ func (l *memoryLedger) add(s *xds.ScopeResult, first int) memoryRates {
 		for j, p := range g.Members {
 			settings := l.resolver.Settings(p)
 			estimates[j] = proxymem.Estimate(&counts, settings)
+			estimates[j].MayExceedLimit = proxymem.Exceeds(estimates[j], &counts, settings)
 			if !p.Pod.Idle {
 				proxies[settings]++
 			}

@@ -27,9 +27,13 @@ func MayExceed(m result.ProxyMemory) bool {
 	return m.LimitBytes > 0 && m.PeakBytes+runtimeBytes > m.LimitBytes
 }
 
-// Check returns nil if the proxy's peak, its agent and moderate traffic fit its limit. An assumed number of workers counts as one.
-func Check(p *mesh.Proxy, c *Counts, s Settings) *Excess {
-	likely := Estimate(c, s)
+// Exceeds reports whether Check finds an excess for a proxy with this estimate.
+func Exceeds(estimate result.ProxyMemory, c *Counts, s Settings) bool {
+	return MayExceed(estimate) && MayExceed(Estimate(leastDemanding(c, s)))
+}
+
+// leastDemanding resolves what is unknown in the proxy's favor. An assumed number of workers counts as one.
+func leastDemanding(c *Counts, s Settings) (*Counts, Settings) {
 	if s.WorkersAssumed {
 		s.Workers = 1
 	}
@@ -37,6 +41,13 @@ func Check(p *mesh.Proxy, c *Counts, s Settings) *Excess {
 	const maxChainKB = 8
 	c = new(*c)
 	c[ListenerKB] = min(c[ListenerKB], maxChainKB*c[FilterChain])
+	return c, s
+}
+
+// Check returns nil if the proxy's peak, its agent and moderate traffic fit its limit.
+func Check(p *mesh.Proxy, c *Counts, s Settings) *Excess {
+	likely := Estimate(c, s)
+	c, s = leastDemanding(c, s)
 	least := Estimate(c, s)
 	if !MayExceed(least) {
 		return nil

@@ -68,22 +68,24 @@ func (z *Ztunnels) Estimate(p *mesh.Proxy, s Settings) result.ProxyMemory {
 	pods := z.pods[p.Pod.Node] + z.spread
 	m := result.ProxyMemory{LimitBytes: s.Limit, LocalPods: int32(pods), PerNode: p.Pod.Assumed && p.Pod.Node == "" && len(p.View.Nodes) == 0}
 	m.StartBytes, m.PeakBytes = z.counts.Bytes(pods)
+	m.MayExceedLimit = s.Limit > 0 && m.PeakBytes > s.Limit
 	return m
 }
 
 // Check returns nil if a ztunnel's start-up fits its limit. Only the pods that are known to be on the node prove a failure.
 func (z *Ztunnels) Check(p *mesh.Proxy, s Settings) *Excess {
-	_, least := z.counts.Bytes(z.pods[p.Pod.Node])
-	idle, peak := z.counts.Bytes(z.pods[p.Pod.Node] + z.spread)
-	if s.Limit == 0 || peak <= s.Limit {
+	estimate := z.Estimate(p, s)
+	if !estimate.MayExceedLimit {
 		return nil
 	}
+	_, least := z.counts.Bytes(z.pods[p.Pod.Node])
+	idle, peak := estimate.StartBytes, estimate.PeakBytes
 	field, source := limitSource(p, s)
 	e := &Excess{
 		CannotStart: float64(least) > (1+Error)*float64(s.Limit) && !p.RequestsOnDemand(), Field: field,
 		Cause: fmt.Sprintf("ztunnel needs %s to start and %s when idle, but %s limits it to %s", textui.Memory(peak), textui.Memory(idle),
 			source, textui.Memory(s.Limit)),
-		Fix: raiseLimit(z.Estimate(p, s).PeakBytes, 0),
+		Fix: raiseLimit(peak, 0),
 	}
 	if float64(peak) > 2*ztunnelPeak.process {
 		e.Fix += ", or exclude namespaces with meshConfig.discoverySelectors"

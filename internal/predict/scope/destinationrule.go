@@ -123,8 +123,11 @@ func (s *Scoper) handOut(r *rule, step int) *DestinationRule {
 		if s.briefReasons && step == serviceStep {
 			text = "the DestinationRule is in the service's namespace"
 		}
-		given.CompareAndSwap(nil, &DestinationRule{Spec: r.spec, From: r.from, Because: s.rec.Included(result.Reason{
-			Rule: "DR-4", Word: "destinationrule-lookup", Object: r.owner.Ref(), Field: r.owner.Field("spec.host"), Text: text})})
+		because := s.rec.Included(result.Reason{
+			Rule: "DR-4", Word: "destinationrule-lookup", Object: r.owner.Ref(), Field: r.owner.Field("spec.host"), Text: text})
+		given.CompareAndSwap(nil, &DestinationRule{
+			Spec: r.spec, From: r.from, Because: because, subsetsFrom: r.subsetsFrom, policyFrom: r.policyFrom,
+		})
 	}
 	return given.Load()
 }

@@ -38,8 +38,9 @@ type rule struct {
 	from     []*snapshot.Meta
 	exportTo []string                                     // sorted, each once; empty: unset
 	given    [lookupSteps]atomic.Pointer[DestinationRule] // by step of the lookup, once handed out
-	// subsetNames is nil until another rule is merged into this one. From then on, spec is a copy that absorb can modify.
-	subsetNames map[string]bool
+	// subsetsFrom is nil until another rule is merged into this one. From then on, spec is a copy that absorb can modify.
+	subsetsFrom map[string]*snapshot.Meta // by name
+	policyFrom  *snapshot.Meta            // nil unless a later rule supplies the traffic policy
 }
 
 // writtenRule is a DestinationRule with its host as a full name.
@@ -230,32 +231,33 @@ func sameLabels(a, b map[string]string) bool { return len(a) == len(b) && mesh.L
 // names are added, the traffic policy is taken if r has none. A BackendTLSPolicy's
 // is laid below the user's (GWA-51).
 func (r *rule) absorb(w writtenRule, how merging) {
-	if r.subsetNames == nil {
+	if r.subsetsFrom == nil {
 		r.spec = proto.CloneOf(r.spec)
-		r.subsetNames = map[string]bool{}
-		r.addSubsetNames(r.spec)
+		r.subsetsFrom = map[string]*snapshot.Meta{}
+		r.addSubsetNames(r.spec, r.owner)
 	}
 	spec := r.spec
 	for _, subset := range w.spec.GetSubsets() {
-		if !r.subsetNames[subset.GetName()] {
+		if r.subsetsFrom[subset.GetName()] == nil {
 			spec.Subsets = append(spec.Subsets, subset)
 		}
 	}
-	r.addSubsetNames(w.spec) // only now, because istiod keeps the duplicates within one rule
+	r.addSubsetNames(w.spec, w.meta) // only now, because istiod keeps the duplicates within one rule
 	own, made := r.owner.MadeOf != nil, w.meta.MadeOf != nil
 	switch {
 	case how.below && !own && made:
 		spec.TrafficPolicy = underlaid(spec.TrafficPolicy, w.spec.GetTrafficPolicy())
 	case how.below && own && !made:
 		spec.TrafficPolicy = underlaid(w.spec.GetTrafficPolicy(), spec.TrafficPolicy)
-	case spec.TrafficPolicy == nil:
+	case spec.TrafficPolicy == nil && w.spec.GetTrafficPolicy() != nil:
 		spec.TrafficPolicy = w.spec.GetTrafficPolicy()
+		r.policyFrom = w.meta
 	}
 	r.from = append(r.from, w.meta)
 }
 
-func (r *rule) addSubsetNames(spec *networking.DestinationRule) {
+func (r *rule) addSubsetNames(spec *networking.DestinationRule, from *snapshot.Meta) {
 	for _, subset := range spec.GetSubsets() {
-		r.subsetNames[subset.GetName()] = true
+		r.subsetsFrom[subset.GetName()] = cmp.Or(r.subsetsFrom[subset.GetName()], from)
 	}
 }

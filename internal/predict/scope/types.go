@@ -182,4 +182,23 @@ type DestinationRule struct {
 	Spec    *networking.DestinationRule // its host is a full name
 	From    []*snapshot.Meta            // the objects, the first is the one that istiod names
 	Because result.ReasonID
+
+	subsetsFrom map[string]*snapshot.Meta // by name; nil unless several objects are merged
+	policyFrom  *snapshot.Meta            // can be nil
+}
+
+// SubsetSource returns the object that defines a subset. For the empty name, it returns the first object.
+func (r *DestinationRule) SubsetSource(name string) result.Ref {
+	if from := r.subsetsFrom[name]; from != nil {
+		return from.Ref()
+	}
+	return r.From[0].Ref()
+}
+
+// PolicySource returns the object that supplies the top-level traffic policy or, if there is none, the first object.
+func (r *DestinationRule) PolicySource() result.Ref {
+	if r.policyFrom != nil {
+		return r.policyFrom.Ref()
+	}
+	return r.From[0].Ref()
 }

@@ -3,6 +3,7 @@ package header
 
 import (
 	"cmp"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -29,6 +30,10 @@ type Header struct {
 	Traffic []Traffic
 	// OmitsUnsavedTraffic drops the entry for traffic data if none is saved yet.
 	OmitsUnsavedTraffic bool
+	// Stored has the simulated settings of a snapshot, in the form of settings.Sources.Simulated.
+	Stored []string
+	// Restarted counts the running pods that the report shows after their restart.
+	Restarted int
 }
 
 // Traffic is a traffic file or a Prometheus server.
@@ -41,13 +46,39 @@ type Traffic struct {
 
 // Print writes the entries. They give no advice.
 func (h *Header) Print(p *textui.Printer) {
-	data := h.TrafficText()
-	if data == "" {
-		p.Item(textui.Bold, "Mesh:", h.MeshText())
-		return
+	entries := []textui.Note{
+		{Label: "Mesh:", Text: h.MeshText()}, {Label: "Simulated:", Text: h.SimulatedText()}, {Label: "Traffic:", Text: h.TrafficText()},
 	}
-	p.Item(textui.Bold, "Mesh:   ", h.MeshText())
-	p.Item(textui.Bold, "Traffic:", data)
+	entries = slices.DeleteFunc(entries, func(entry textui.Note) bool { return entry.Text == "" })
+	width := 0
+	for _, entry := range entries {
+		width = max(width, len(entry.Label))
+	}
+	for _, entry := range entries {
+		p.Item(textui.Bold, fmt.Sprintf("%-*s", width, entry.Label), entry.Text)
+	}
+}
+
+// Simulated returns the settings that the real mesh does not have, as flags.
+func (h *Header) Simulated() []string {
+	flags := slices.Clone(h.Stored)
+	for i := range h.Sources {
+		for _, flag := range h.Sources[i].Simulated {
+			if !slices.Contains(flags, flag) {
+				flags = append(flags, flag)
+			}
+		}
+	}
+	return flags
+}
+
+// SimulatedText names the simulated settings, and the restarts that they need. It returns "" if there are none.
+func (h *Header) SimulatedText() string {
+	text := strings.Join(h.Simulated(), " ")
+	if h.Restarted > 0 {
+		text += ", after a restart of " + textui.Count(h.Restarted, "pod", "pods")
+	}
+	return text
 }
 
 // MeshText describes the mesh, and names the environments that were not read.

@@ -138,13 +138,10 @@ func largestResources(a *result.Audit) htmlreport.Section {
 	total := a.Mesh.Totals.Bytes
 	share := func(bytes int64) htmlreport.Cell { return htmlreport.Share(bytes, total, costtext.Share(bytes, total)) }
 	table := htmlreport.NewTable("Largest resources", withUnused(a, []string{"Resource", "Total", "Share", "Why"}, 3, "Unused")...)
-	rows := costtext.WithCompleteRemainders(a.Costs.Largest, a.Costs.Resources)
-	for i := range rows {
-		r := &rows[i]
-		cells := []htmlreport.Cell{
-			htmlreport.Text(costtext.RankedName(rows, i)), htmlreport.Bytes(r.Total), share(r.Total), htmlreport.Text(r.Why),
-		}
-		table.Add(withUnused(a, cells, 3, htmlreport.Number(int64(r.Unused), costtext.UnusedResources(r)))...)
+	for _, r := range costtext.CompleteRanking(a.Costs) {
+		name := htmlreport.Abbreviated(r.Name, r.Members)
+		cells := []htmlreport.Cell{name, htmlreport.Bytes(r.Total), share(r.Total), htmlreport.Text(r.Why)}
+		table.Add(withUnused(a, cells, 3, htmlreport.Number(int64(r.Unused), costtext.UnusedResources(r.ResourceCost)))...)
 	}
 	section := table.Section("")
 	if costtext.HasUnused(a) {

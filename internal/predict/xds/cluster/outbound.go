@@ -165,7 +165,7 @@ func (cb *clusterBuilder) buildSet(svc *mesh.Service, port mesh.Port, rule *scop
 		if cb.Attribute && i == 0 && rule != nil && hosts == nil { // the default cluster also exists without the rule
 			for _, plain := range cb.portClusters(svc, port, nil, sniDNAT) {
 				added := proto.Size(clusters[0]) - proto.Size(plain)
-				r.Contributions = append(r.Contributions, result.Contribution{Object: ruleRef(rule), Host: svc.Host, Bytes: int64(added)})
+				r.Contributions = append(r.Contributions, result.Contribution{Object: rule.PolicySource(), Host: svc.Host, Bytes: int64(added)})
 			}
 		}
 		r.Message = cb.Pool.Intern(r.Name, r.Digest, r.Message)
@@ -273,7 +273,7 @@ func (cb *clusterBuilder) subsetCluster(parent *cluster, o policyOptions, rule *
 	}
 	c := cb.base(name, kind, endpoints, outbound, o.port, svc, nil, subset.GetName())
 	if c == nil {
-		cb.Rec.Excluded(name, result.Reason{Rule: "CDS-5", Object: ruleRef(rule), Field: "spec.subsets",
+		cb.Rec.Excluded(name, result.Reason{Rule: "CDS-5", Object: rule.SubsetSource(subset.GetName()), Field: "spec.subsets",
 			Text: "the service uses DNS resolution and no endpoint has the subset's labels, so istiod creates no cluster"})
 		return nil
 	}
@@ -305,8 +305,8 @@ func (c *cluster) nameRule(rule *scope.DestinationRule, policy *networking.Traff
 func (cb *clusterBuilder) resource(c *clusterv3.Cluster, host string, rule *scope.DestinationRule) (r result.Resource, eds string) {
 	parts, eds := envoy.ClusterParts(c)
 	part := &parts[0]
-	if *part.Rule != "" {
-		part.By = ruleRef(rule)
+	if *part.Rule != "" && rule != nil {
+		part.By = rule.SubsetSource(envoy.ParseClusterName(c.GetName()).Subset)
 	}
 	r = result.Resource{Name: c.GetName(), Bytes: cb.Size(c), Service: host, Parts: parts, Message: cb.Retained(c)}
 	if cb.Digests {

@@ -59,19 +59,27 @@ test("the largest resources and the namespaces equal the JSON report", async (t)
   const { costs }: ScopeReport = JSON.parse(report("json", demos.scope.args));
   const page = await open(t, report("html", demos.scope.args));
   const column = (header: string, n: number) => page.locator(`table:has(th:has-text("${header}")) td:nth-child(${n})`).allTextContents();
-  const want = [costs.largest.map((r) => r.why), costs.namespaces.map((n) => n.name)];
-  const got = [await column("Why", 4), await column("Causes", 1)].map((cells) => cells.map((text) => text.trim()));
+  const want = [costs.largest.slice(0, 5).map((r) => r.why), costs.namespaces.map((n) => n.name)];
+  const got = [(await column("Why", 4)).slice(0, 5), await column("Causes", 1)].map((cells) => cells.map((text) => text.trim()));
   assert.deepEqual(got, want);
+});
+
+test("the search of the largest resources finds the smallest one", async (t) => {
+  const { costs } = JSON.parse(report("json", demos.scope.args));
+  const { kind, namespace, name } = costs.resources.at(-1).object;
+  const page = await open(t, report("html", demos.scope.args));
+  await page.getByLabel("Search Largest resources").fill(`${kind} ${namespace}/${name}`);
+  assert.match(await page.locator('[aria-label="Largest resources"] tbody').innerText(), new RegExp(`${namespace}/${name}`));
 });
 
 test("the cards and the bars of the shares equal the JSON report", async (t) => {
   const args = [...demos.scope.args, "--traffic", "demo"];
   const { costs, mesh, usage } = JSON.parse(report("json", args));
   const page = await open(t, report("html", args));
-  const bars = page.locator('[aria-label="Largest resources"] meter');
+  const bars = page.locator('[aria-label="Largest resources"] tr:nth-child(-n + 5) meter');
   assert.deepEqual(
     await bars.evaluateAll((list: HTMLMeterElement[]) => list.map((bar) => [bar.value, bar.max])),
-    costs.largest.map((r: { total: number }) => [r.total, mesh.totals.bytes]),
+    costs.largest.slice(0, 5).map((r: { total: number }) => [r.total, mesh.totals.bytes]),
   );
   const card = (label: string) => page.locator(`.stats div:has(dt:has-text("${label}")) dd`).innerText();
   assert.match(await card("Services in the average proxy"), new RegExp(`^${costs.meanServices} of ${mesh.services}\\s`));
