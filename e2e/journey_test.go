@@ -72,8 +72,9 @@ func (j *journey) scopeWithoutIstioMetrics() {
 }
 
 func (j *journey) writeSidecars() {
-	commands := j.next("Write the Sidecars")
 	j.observe(usualMetrics)
+	j.only(`\d+ steps? would cut`, j.run(j.next("Print the plan")...))
+	commands := j.next("Write the Sidecars")
 	report := j.run(commands...)
 	j.only(`Mesh: +environment prod .* on context prod-eu.*\nTraffic: +context prod-eu`, report)
 	j.expect("the first Sidecars", j.check("main"), 0)

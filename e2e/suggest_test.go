@@ -114,15 +114,22 @@ func (m *monitoredCluster) followREADME(t *testing.T, r *rollout, dir string) {
 	}
 }
 
-// runREADME runs the README's cluster commands, which must succeed, and returns the output of --update.
+// sidecarStep has the commands that the plan prints for the namespace Sidecars.
+const sidecarStep = `kubectl mesh-audit suggest --prometheus auto --update sidecars.yaml
+kubectl mesh-audit diff --prometheus auto -f sidecars.yaml --fail-on lost
+kubectl apply -f sidecars.yaml
+`
+
+// runREADME runs the README's cluster commands with that step, which must all succeed, and returns the output of --update.
 func (m *monitoredCluster) runREADME(t *testing.T, user, dir string) (summary string) {
 	readme, err := os.ReadFile(filepath.Join(root, "README.md"))
 	must(t, err)
-	block := regexp.MustCompile("(?s)\n## Generate Sidecars.*?```sh\n(kubectl.*?)```").FindSubmatch(readme)
+	block := regexp.MustCompile("(?s)\n## Cut proxy configuration.*?```sh\n(kubectl.*?)```").FindSubmatch(readme)
 	if block == nil {
-		t.Fatal(`the README has no commands under "Generate Sidecars"`)
+		t.Fatal(`the README has no commands under "Cut proxy configuration"`)
 	}
-	for line := range strings.Lines(string(block[1])) {
+	planning := regexp.MustCompile(`kubectl mesh-audit suggest --prometheus auto +#.*\n`)
+	for line := range strings.Lines(planning.ReplaceAllString(string(block[1]), "${0}"+sidecarStep)) {
 		line, _, _ = strings.Cut(line, "#")
 		args := strings.Fields(line)[1:]
 		kubeconfig := user

@@ -26,7 +26,10 @@ import (
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
-const suggestLong = `Rank the Sidecar resources and settings that would reduce proxy configuration and istiod memory.
+const suggestLong = `Plan the Sidecar resources and settings that would reduce proxy configuration and istiod memory.
+
+With traffic data, the report lists steps, least risky first, with the size that is left after each.
+It prints the commands of the next step. Deploy that step, and run suggest again.
 
 Each Sidecar lists the hosts that its workloads were observed to use, those that they name in env,
 arguments or ConfigMaps, and those that routes, policies and telemetry providers require. A change
@@ -78,7 +81,7 @@ namespaces that need a decision.`
 const suggestExample = `  # Try it on the demo mesh, which includes traffic data
   kubectl mesh-audit suggest --demo
 
-  # Find Prometheus in the cluster, and rank the changes that its traffic data allows
+  # Find Prometheus in the cluster, and print the plan that its traffic data allows
   kubectl mesh-audit suggest --prometheus auto
 
   # Shrink the gateways in a namespace
@@ -165,7 +168,7 @@ func newSuggestCommand(g *global) *cobra.Command {
 		"Generate Sidecars without traffic data, using only the hosts that the manifests refer to")
 	flags.BoolVar(&f.CheckOnly, "check", false, "Exit with code 1 if a workload uses a host that its Sidecar does not import")
 	flags.IntVar(&f.Top, "top", 0, "Propose at most this many Sidecars")
-	flags.BoolVar(&f.All, "all", false, "Print every row and limitation")
+	flags.BoolVar(&f.All, "all", false, "Print every step, change and limitation")
 	flags.StringVar((*string)(&f.Per), "per", "", "Write a Sidecar for each namespace (safer, and the default) or for each workload")
 	fixedCompletion(cmd, "per", string(suggest.PerNamespace), string(suggest.PerWorkload))
 	flags.StringVar(&f.update, "update", "", "Write the Sidecars to this file or directory, or the next step of --ambient to this directory")
@@ -302,8 +305,15 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 	} else if f.output == "yaml" {
 		f.Secrets = update.FillSavedHosts(f.updateInput(g, in), f.Traffic)
 	}
+	commands := f.commands(cmd, g, in)
+	if !commands.Demo {
+		preview := update.NewPreview(cmd.Context(), f.updateInput(g, in), commands.Target())
+		defer preview.Close()
+		f.AsUpdate = preview.SetOptions
+	}
 	bar := g.newProgress()
 	f.Progressf = bar.printf
+	f.PrefersPlan = f.output == "" && !f.All
 	f.NoHostNames = f.output != "json" && f.output != "html"
 	f.Annotate = g.withConnection("kubectl annotate")
 	f.Incomplete = result.LeftOut(in.Diagnostics)
@@ -319,8 +329,10 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 		return analysisError(in, err)
 	}
 	g.streams.ErrOut = f.Secrets.Writer(g.streams.ErrOut)
-	f.estimateAmbient(cmd.Context(), r)
 	f.describeInput(r, in)
+	if !f.PrefersPlan || !sizereport.LeadsWithPlan(r) {
+		f.estimateAmbient(cmd.Context(), r)
+	}
 	outcome := gate.Mesh(f.CheckOnly && len(r.Missing) > 0, r.Diagnostics, r.Gaps)
 	if f.writesManifests() {
 		for _, note := range sizereport.ManifestNotes(r) {
@@ -333,7 +345,7 @@ func (f *suggestFlags) run(cmd *cobra.Command, g *global) (err error) {
 			sizereport.ManifestSummary(textui.New(g.streams.ErrOut, g.width(), false), r)
 		}
 	}
-	commands := f.commands(cmd, g, in)
+	sizereport.AddPlanCommands(r, commands)
 	if sidecars != nil {
 		return cmp.Or(f.writeSidecars(cmd.Context(), g, sidecars, r, commands), exitFor(outcome))
 	}

@@ -3,6 +3,7 @@ package plugin
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"net/url"
 	"os"
 	"slices"
@@ -31,7 +32,9 @@ func (f *suggestFlags) commands(cmd *cobra.Command, g *global, in *input.Mesh) s
 		AllNamespaces: g.sources.Cluster && !g.sources.HasManifests() &&
 			!cmd.Flags().Changed("namespace") && !cmd.Flags().Changed("all-namespaces"),
 		Diff: repeatAs(cmd, "diff", "namespace", "all", "pushes"), Apply: g.withConnection("kubectl apply"),
+		Delete: g.withConnection("kubectl delete"), NewSnapshots: newSnapshotFiles(),
 	}
+	c.Workloads = repeatAs(cmd, cmd.Name(), slices.Concat(outputFlags, []string{"per"})...) + " --per workload"
 	c.SuggestAnywhere = repeatFlags(cmd, cmd.Name(), sharedWith(cmd.Name(), outputFlags), absoluteValue)
 	c.Check = repeatAs(cmd, cmd.Name(), slices.Concat(outputFlags, proposalFlags)...) + " --check"
 	if !f.traffic.specified() && g.sources.HasTraffic() && !f.Traffic.End().IsZero() { // the saved data will expire
@@ -41,6 +44,7 @@ func (f *suggestFlags) commands(cmd *cobra.Command, g *global, in *input.Mesh) s
 		input := f.updateInput(g, in)
 		c.Directory = input.Directory()
 	}
+	c.FileExists = !c.Demo && pathExists(c.Target())
 	// diff and snapshot do not use the default environment as suggest does.
 	environment := ""
 	if g.sources.Environment != "" && !cmd.Flags().Changed("environment") {
@@ -53,8 +57,8 @@ func (f *suggestFlags) commands(cmd *cobra.Command, g *global, in *input.Mesh) s
 	case c.Demo, c.Live, g.sources.On != "":
 		c.Preview = c.Diff
 	default: // with -f, diff would compare the files with the cluster
-		c.Preview = repeatAs(cmd, "snapshot", "namespace", "all") + environment + " -o " + sizereport.SnapshotFile + "\n" +
-			diffWithoutInput + " --base " + sizereport.SnapshotFile
+		c.Preview = repeatAs(cmd, "snapshot", "namespace", "all") + environment + " -o " + sizereport.PreviewFile + "\n" +
+			diffWithoutInput + " --base " + sizereport.PreviewFile
 	}
 	switch {
 	case f.Demo:
@@ -78,12 +82,33 @@ func (f *suggestFlags) commands(cmd *cobra.Command, g *global, in *input.Mesh) s
 		c.Diff += environment + " --base HEAD"
 	case c.Directory != "":
 		c.Snapshot = repeatAs(cmd, "snapshot", "all") + environment
-		c.Diff += " --on " + sizereport.SnapshotFile
+		c.DiffIsOnSnapshot = true
 	default: // diff applies files only to a cluster, a snapshot or one directory
 		c.Snapshot = repeatAs(cmd, "snapshot", "all") + environment
-		c.Diff = diffWithoutInput + " --on " + sizereport.SnapshotFile
+		c.Diff = diffWithoutInput
+		c.DiffIsOnSnapshot = true
 	}
 	return c
+}
+
+// newSnapshotFiles returns an unused file name for each level of Sidecars.
+func newSnapshotFiles() (names []string) {
+	const levels = 2
+	for n := 1; len(names) < levels; n++ {
+		name := "before.snap"
+		if n > 1 {
+			name = fmt.Sprintf("before-%d.snap", n)
+		}
+		if !pathExists(name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+func pathExists(name string) bool {
+	_, err := os.Lstat(name)
+	return err == nil
 }
 
 // generatedFile returns the first input file that suggest wrote, or "".

@@ -17,7 +17,7 @@ func runPrinted(t *testing.T, report string) string {
 	var names []string
 	for _, match := range printedCommand.FindAllStringSubmatch(report, -1) {
 		line, file, isRedirected := strings.Cut(match[1], " > ")
-		args := strings.Fields(line)
+		args := docArguments(line)
 		output := stdoutOf(t, args...)
 		if isRedirected {
 			write(t, file, string(output))

@@ -20,6 +20,7 @@ type Chart struct {
 	Treemap  *Tile         `json:"treemap,omitempty"`
 	Changes  []SizeChange  `json:"changes,omitempty"`
 	Timeline *Timeline     `json:"timeline,omitempty"`
+	Bars     []Bar         `json:"bars,omitempty"`
 	// Limit is the size limit to draw with Changes, in bytes per proxy, or 0. The first Above workloads have a proxy that exceeds it.
 	Limit int64 `json:"limit,omitempty"`
 	Above int   `json:"above,omitempty"`
@@ -52,6 +53,12 @@ type Tile struct {
 	Name     string `json:"name"`
 	Bytes    int64  `json:"bytes,omitempty"`
 	Children []Tile `json:"children,omitempty"`
+}
+
+// Bar is a size after a step. The first bar of a chart is the size before all steps.
+type Bar struct {
+	Label string `json:"label"`
+	Bytes int64  `json:"bytes"`
 }
 
 // Timeline is one quantity over time, with a limit.

@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
@@ -42,14 +43,18 @@ const passthroughLogging = `spec:
 
 // offerAccessLogs adds the settings to the report, with their cost.
 func (a *advisor) offerAccessLogs() error {
-	for _, namespace := range a.namespacesToLog() {
-		a.report.AccessLogs = append(a.report.AccessLogs, a.logSetting(namespace))
-	}
+	a.listAccessLogs()
 	// The cost takes another prediction, so a check that does not print the settings skips it.
 	if len(a.report.AccessLogs) == 0 || a.CheckOnly && !a.report.Signs.needLogs() {
 		return nil
 	}
 	return a.priceAccessLogs()
+}
+
+func (a *advisor) listAccessLogs() {
+	for _, namespace := range a.namespacesToLog() {
+		a.report.AccessLogs = append(a.report.AccessLogs, a.logSetting(namespace))
+	}
 }
 
 func (s *Signs) needLogs() bool {
@@ -102,11 +107,10 @@ func (a *advisor) namespacesToLog() []string {
 // meshWideLogs returns a clause that explains why every namespace might have access logs, or "".
 func (a *advisor) meshWideLogs() string {
 	for _, view := range a.views {
-		config := view.Config
 		switch {
 		case !scope.MeshConfigKnown(view):
 			return "the mesh configuration is unknown, so the setting might replace existing logs. Add --on live or --mesh-config"
-		case config.GetAccessLogFile() != "", config.GetEnableEnvoyAccessLogService(), len(config.GetDefaultProviders().GetAccessLogging()) > 0:
+		case enablesAccessLogs(view):
 			return "the mesh configuration already enables access logs"
 		}
 	}
@@ -117,6 +121,12 @@ func (a *advisor) meshWideLogs() string {
 		}
 	}
 	return ""
+}
+
+func enablesAccessLogs(view *mesh.View) bool {
+	config := view.Config
+	hasProvider := len(config.GetDefaultProviders().GetAccessLogging()) > 0
+	return hasProvider || config.GetAccessLogFile() != "" || config.GetEnableEnvoyAccessLogService()
 }
 
 // explainMissingLogs takes an empty namespace for the whole mesh.
@@ -145,7 +155,7 @@ func (a *advisor) priceAccessLogs() error {
 	if err := a.begin("measuring the access log setting"); err != nil {
 		return err
 	}
-	snap, err := a.withAccessLogs()
+	snap, err := a.withAccessLogs(a.report.AccessLogs)
 	if err != nil {
 		return err
 	}
@@ -163,8 +173,8 @@ func (a *advisor) priceAccessLogs() error {
 	return nil
 }
 
-// withAccessLogs returns the mesh with the listed proposals and the log settings.
-func (a *advisor) withAccessLogs() (*snapshot.Snapshot, error) {
+// withAccessLogs returns the mesh with the listed proposals and some log settings.
+func (a *advisor) withAccessLogs(settings []LogSetting) (*snapshot.Snapshot, error) {
 	var setting telemetryv1.Telemetry
 	if err := yaml.UnmarshalStrict([]byte(passthroughLogging), &setting); err != nil {
 		return nil, err
@@ -172,7 +182,7 @@ func (a *advisor) withAccessLogs() (*snapshot.Snapshot, error) {
 	config := withSidecars(a.config(), a.report.proposedSidecars())
 	config.Telemetries = slices.Clone(config.Telemetries)
 	var added []telemetryConfig
-	for _, s := range a.report.AccessLogs {
+	for _, s := range settings {
 		meta := snapshot.Meta{Kind: s.Object.Kind, Namespace: s.Object.Namespace, Name: s.Object.Name}
 		if existing := snapshot.Find(config.Telemetries, meta.Key()); existing != nil {
 			existing.Spec = existing.Spec.DeepCopy()

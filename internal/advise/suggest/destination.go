@@ -17,7 +17,7 @@ type Destination struct {
 	// Pending replace the Sidecars of the mesh, so that edits which are not applied yet are verified too.
 	Pending  []snapshot.Config[*networking.Sidecar]
 	Warnings []string
-	// Decline returns the reason for each namespace whose proposals it does not take. The report then omits those proposals.
+	// Decline returns the reason for each namespace whose proposals it does not take. The report then omits those. It can be nil.
 	Decline func([]Proposal, Comments) (map[string]Skipped, error)
 }
 
@@ -29,7 +29,7 @@ func (d *Destination) keeps(s *sidecar, e entry) bool {
 }
 
 func (d *Destination) decline(proposals []Proposal, comments Comments) (map[string]Skipped, error) {
-	if d == nil {
+	if d == nil || d.Decline == nil {
 		return nil, nil
 	}
 	return d.Decline(proposals, comments)
@@ -51,13 +51,18 @@ func (p *proposer) chooseDeliverable(all []Proposal) error {
 		for _, namespace := range sortedKeys(declined) {
 			p.skip(declined[namespace].Subject, declined[namespace].Reason)
 		}
+		for _, d := range p.verified {
+			if _, isDeclined := declined[d.target.namespace]; isDeclined {
+				p.holdBack(slices.DeleteFunc(slices.Clone(d.clients), func(c *client) bool { return c.keepsImports != "" }), KeptNotWritable)
+			}
+		}
 		all = slices.DeleteFunc(all, func(proposal Proposal) bool { return declined[proposal.Object.Namespace] != Skipped{} })
-		p.report.hasDeclined = true
+		p.report.declined = append(p.report.declined, sortedKeys(declined)...)
 	}
 }
 
 // HasDeclined reports whether the destination has declined some proposals.
-func (r *Report) HasDeclined() bool { return r.hasDeclined }
+func (r *Report) HasDeclined() bool { return len(r.declined) > 0 }
 
 // HasUnverified reports whether a Sidecar was skipped because the input cannot verify it.
 func (r *Report) HasUnverified() bool { return r.hasUnverified }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -80,6 +81,19 @@ func discoveryPreview(views []*mesh.View, namespaces []string) []string {
 		return nil
 	}
 	return []string{"--set-mesh", settings[0]}
+}
+
+const setStringAdvice = "With Helm, use --set-string: --set writes a boolean or number, for which istiod rejects the mesh configuration."
+
+// typedValue matches a value in the flags of a preview that helm --set does not write as a string.
+var typedValue = regexp.MustCompile(`(?i)[={,](true|false|null|-?\d+)([,}]|$)`)
+
+// helmAdvice returns a sentence to append to a step, or "".
+func helmAdvice(previewFlags []string) string {
+	if slices.ContainsFunc(previewFlags, typedValue.MatchString) {
+		return " " + setStringAdvice
+	}
+	return ""
 }
 
 // selectorSettings returns discoverySelectors in the syntax of --set-mesh.

@@ -21,10 +21,11 @@ import (
 type drafter struct {
 	*invocation
 	*requirements
-	drafted  map[snapshot.Key]bool   // new workload Sidecars
-	labeled  map[[3]string][]*client // by namespace, label and value; built on first use
-	imported *importedServices       // see importedBy
-	heldBy   map[*client]KeptReason  // see holdBack
+	drafted  map[snapshot.Key]bool         // new workload Sidecars
+	labeled  map[[3]string][]*client       // by namespace, label and value; built on first use
+	imported *importedServices             // see importedBy
+	heldBy   map[*client]KeptReason        // see holdBack
+	fresh    map[listenerOf]map[entry]bool // see freshEntries
 
 	serviceIndexes xdslist.Recent
 }
@@ -92,6 +93,7 @@ func (b *baseline) exists(meta *snapshot.Meta) bool {
 func (dr *drafter) drafts() ([]*draft, error) {
 	dr.drafted = map[snapshot.Key]bool{}
 	dr.heldBy = map[*client]KeptReason{}
+	dr.fresh = map[listenerOf]map[entry]bool{}
 	if dr.Canary != "" {
 		return dr.canary()
 	}

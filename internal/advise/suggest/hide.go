@@ -74,8 +74,7 @@ func (a *advisor) unusedGroups(costly []result.Ref, users map[string]map[string]
 
 // canShowUnused requires a complete input, and traffic data that is long and recent enough.
 func (a *advisor) canShowUnused() bool {
-	isIncomplete := a.Incomplete || slices.ContainsFunc(a.report.Gaps, func(g result.Gap) bool { return g.Blocking() })
-	if isIncomplete || a.traffic == nil || a.traffic.Expired() {
+	if a.isIncomplete() || a.traffic == nil || a.traffic.Expired() {
 		return false
 	}
 	return slices.ContainsFunc(a.sidecarClients(), (*client).hasPeriod)
@@ -198,6 +197,7 @@ func (a *advisor) verifyHiding(refs []result.Ref) (*Note, error) {
 	if err != nil || reason != "" {
 		return nil, err
 	}
+	a.hidden = changed
 	return &c.Note, nil
 }
 

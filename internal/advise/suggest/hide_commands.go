@@ -18,6 +18,14 @@ import (
 // HidesUnused reports whether the note makes unused Services private. Requests from sidecars then still arrive, as passthrough.
 func (n *Note) HidesUnused() bool { return n.hidesUnused }
 
+// HidingNote returns the change that hides unused Services, or nil.
+func (r *Report) HidingNote() *Note {
+	if i := slices.IndexFunc(r.Notes, func(n Note) bool { return n.hidesUnused }); i >= 0 {
+		return &r.Notes[i]
+	}
+	return nil
+}
+
 // StepsWithoutCommand returns the steps that Commands does not perform.
 func (n *Note) StepsWithoutCommand() []string {
 	return slices.DeleteFunc(slices.Clone(n.Steps), func(step string) bool { return slices.Contains(n.commandSteps, step) })
@@ -50,6 +58,7 @@ func (a *advisor) hideNote(refs []result.Ref) candidate {
 	for _, ref := range refs {
 		step := exportService(c.snap, ref, nil)
 		c.Steps = append(c.Steps, step)
+		c.namespaces = append(c.namespaces, ref.Namespace)
 		service := &snapshot.Find(a.snap.Services, inventory.KeyOf(ref)).Meta
 		if !a.isInCluster(service) || revertsAnnotation(service) {
 			continue

@@ -33,7 +33,7 @@ type hostList struct {
 	namespace string
 	lines     needs               // evidence by entry, as written
 	patterns  map[string][]string // hosts of the entries, by namespace
-	// limits are the wildcards being replaced. New entries stay within them, so that
+	// limits are the entries being replaced. New entries stay within them, so that
 	// narrowing never imports anything new.
 	limits  []entry
 	secrets delivery.Secrets
@@ -88,7 +88,9 @@ func (l *hostList) add(e entry, evidence string) {
 // addNamespace adds as much of a namespace as the limits allow.
 func (l *hostList) addNamespace(namespace, evidence string) {
 	for _, limit := range l.limits {
-		l.add(entry{namespace, limit.host}, evidence)
+		if hostname.IsWildcard(limit.host) {
+			l.add(entry{namespace, limit.host}, evidence)
+		}
 	}
 }
 
@@ -245,13 +247,14 @@ func dialedDirectly(l *networking.IstioEgressListener) bool {
 // narrow replaces the broad wildcards of one listener with the hosts that the draft needs.
 func (dr *drafter) narrow(d *draft, index int, listener *networking.IstioEgressListener) *hostList {
 	t := d.target
-	l := &hostList{namespace: t.namespace, lines: needs{}, patterns: map[string][]string{}, secrets: dr.Secrets}
-	l.routed = dr.report.routed
+	l := dr.newHostList(t)
 	if slices.Equal(listener.GetHosts(), []string{delivery.ImportNothing}) {
 		return l
 	}
 	for _, text := range listener.GetHosts() {
-		if e := l.parse(text); !d.addOnly && !dialedDirectly(listener) && d.replaceable(e) && !dr.Destination.keeps(t.applied, e) {
+		e := l.parse(text)
+		isReplaced := d.replaceable(e) && !dr.Destination.keeps(t.applied, e) || dr.servesNeighbors(d, index, e)
+		if isReplaced && !d.addOnly && !dialedDirectly(listener) {
 			l.limits = append(l.limits, e)
 		} else if text == "./*" {
 			l.keep(text, "own namespace")
@@ -261,17 +264,28 @@ func (dr *drafter) narrow(d *draft, index int, listener *networking.IstioEgressL
 			l.keep(text, cmp.Or(d.needs[e.host], "kept from "+refText(t.applied.Ref())))
 		}
 	}
-	if len(l.limits) == 0 {
-		return l
+	if len(l.limits) > 0 {
+		dr.addNeeded(l, d, index, dr.Exact)
 	}
+	return l
+}
+
+func (dr *drafter) newHostList(t *target) *hostList {
+	return &hostList{namespace: t.namespace, lines: needs{}, patterns: map[string][]string{}, secrets: dr.Secrets, routed: dr.report.routed}
+}
+
+// addNeeded adds the hosts of a draft that one listener imports now. With exact, it shortens no list to "namespace/*".
+func (dr *drafter) addNeeded(l *hostList, d *draft, index int, exact bool) {
+	t := d.target
 	if !d.listsOwn {
 		l.addNamespace(t.namespace, "own namespace")
 	}
 	hosts := maps.Clone(d.needs)
 	hosts.merge(d.support)
+	hosts.merge(dr.endedNeeds(d))
 	for _, s := range t.scopes {
 		from := dr.importedBy(s, index)
-		if !dr.Exact {
+		if !exact {
 			for _, namespace := range dr.mostlyNeeded(s, from, d.needs) {
 				if namespace != t.namespace {
 					l.addNamespace(namespace, "the entire namespace is imported, because the workloads may need at least half of its services")
@@ -282,7 +296,6 @@ func (dr *drafter) narrow(d *draft, index int, listener *networking.IstioEgressL
 		l.addHosts(dr.index(s.View), from, hosts, true)
 		l.addUndefined(dr.index(s.View), d.needs)
 	}
-	return l
 }
 
 // addUnknownNamespaces imports the namespace of a needed Service that an operator or another repository creates. The input

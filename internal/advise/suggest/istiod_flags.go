@@ -49,6 +49,7 @@ func (a *advisor) gatewayFilter() []candidate {
 		}
 		if len(hosts) > 0 {
 			note.Steps = append(note.Steps, annotate(&cfg.Meta, dependency.ReferencedServices, append(listed, sortedKeys(hosts)...)))
+			note.namespaces = append(note.namespaces, cfg.Namespace)
 		}
 	}
 	return withFlag(note, a.snap.WithCluster(a.home.RemoteName(), &snap), gatewayFilterFlag)

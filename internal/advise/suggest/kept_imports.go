@@ -37,6 +37,7 @@ const (
 	KeptSharedSidecar KeptReason = "sharedSidecar"     // the namespace's Sidecar would not apply to exactly the verified proxies
 	KeptMissingInput  KeptReason = "missingInput"      // the input lacks pods, an istiod or the mesh configuration
 	KeptUnsafe        KeptReason = "unsafe"            // its Sidecar failed verification
+	KeptNotWritable   KeptReason = "notWritable"       // --update cannot write its Sidecar; only in a plan
 )
 
 // batchKinds own pods that run once, like a Job.

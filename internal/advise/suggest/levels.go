@@ -24,7 +24,7 @@ type LevelSummary struct {
 	Level Level `json:"level"`
 	// If set, workloads get host lists only in this namespace, because it has more than three quarters of the mesh's services.
 	OnlyIn string `json:"onlyIn,omitempty"`
-	// True for the level of the proposals. The figures of the other level are estimated, and its Sidecars are not verified.
+	// True for the level of the proposals. The other level is not verified, and its saving is estimated unless the plan has it.
 	Proposed   bool  `json:"proposed"`
 	Sidecars   int   `json:"sidecars"`
 	SavedBytes int64 `json:"savedBytes"`
@@ -34,6 +34,8 @@ type LevelSummary struct {
 	HeldBack []string `json:"heldBack,omitempty"`
 	// Omitted if the level was not tested, because the traffic data has fewer than 14 dated days.
 	Backtest *Backtest `json:"backtest,omitempty"`
+
+	isPlanned bool
 }
 
 // listsWorkloads reports whether the applications of a target can get host lists.
@@ -65,7 +67,22 @@ func (c *client) gainedHost() bool {
 	return false
 }
 
-func (o *Options) comparesLevels() bool { return o.Canary == "" && !o.DeclaredOnly && !o.AddOnly }
+func (o *Options) comparesLevels() bool {
+	return o.Canary == "" && !o.DeclaredOnly && !o.AddOnly && !o.isPlanStep
+}
+
+// IsEstimate is false if the saving of the level was predicted.
+func (l *LevelSummary) IsEstimate() bool { return !l.Proposed && !l.isPlanned }
+
+// setWorkloadSaving replaces an estimate with what the plan's workload Sidecars save in addition to the proposals.
+func (r *Report) setWorkloadSaving(bytes int64) {
+	for i := range r.Levels {
+		if l := &r.Levels[i]; l.Level == PerWorkload && !l.Proposed {
+			l.SavedBytes = r.Available.Saving.Bytes + bytes
+			l.isPlanned = true
+		}
+	}
+}
 
 // proposedLevel returns a summary without figures.
 func (p *proposer) proposedLevel() LevelSummary {

@@ -33,6 +33,7 @@ type advisor struct {
 	verifier *verifier
 	prices   pushPrices
 	defined  map[result.Ref][]*mesh.Service // see servicesOf
+	hidden   *audit.Computation             // the mesh after the note that hides unused Services, until the plan takes it
 }
 
 // newAdvisor takes the requirements of a proposer, because verifying the Sidecars can add to them.
@@ -59,6 +60,9 @@ func (a *advisor) addNotes() error {
 		costly = slices.DeleteFunc(costly, func(ref result.Ref) bool { return slices.Contains(hidden, ref) })
 		candidates = slices.Concat(candidates,
 			a.serviceExports(costly, users), a.routeExports(a.costlyRoutes(), users), a.unusedNamespaces(users))
+	}
+	if a.PrefersPlan && a.makesPlan() && len(a.report.Proposals) > 0 && len(a.report.Missing) == 0 {
+		return nil
 	}
 	return a.addVerified(candidates)
 }
@@ -177,7 +181,7 @@ func (a *advisor) peerMetadata() []candidate {
 	return []candidate{{Note{
 		Kind: PeerMetadataDiscovery, name: peerMetadataFlag + "=false", Title: "Stop sending workload records to sidecars and gateways",
 		Steps: []string{"Set " + peerMetadataFlag + `: "false" in meshConfig.defaultConfig.proxyMetadata and in any pod that overrides it. ` +
-			"Then restart the pods."},
+			"Then restart the pods. " + setStringAdvice},
 		PreviewFlags: []string{"--set-mesh", "defaultConfig.proxyMetadata." + peerMetadataFlag + "=false"},
 		Risk:         `The metrics of sidecars and gateways will label peers without a sidecar as "unknown".`,
 	}, snap}}
@@ -298,13 +302,14 @@ func (a *advisor) unusedNamespaces(users map[string]map[string]bool) []candidate
 		cluster := view.Home.RemoteName()
 		snap = snap.WithCluster(cluster, withoutDiscovering(snap.In(cluster), view, sortedKeys(unused)))
 	}
+	preview := discoveryPreview(a.views, sortedKeys(unused))
 	return []candidate{{Note{
 		Kind: DiscoverySelectors, name: fmt.Sprintf("discoverySelectors, %d excluded", len(unused)),
 		Title: "Exclude unused namespaces (" + examples(sortedKeys(unused)) + ") from discovery",
 		Steps: []string{fmt.Sprintf("Add {key: %s, operator: NotIn, values: [%s]} to the matchExpressions of every selector in "+
 			"meshConfig.discoverySelectors. If there is no selector, create one.",
-			corev1.LabelMetadataName, strings.Join(sortedKeys(unused), ", "))},
-		PreviewFlags: discoveryPreview(a.views, sortedKeys(unused)),
+			corev1.LabelMetadataName, strings.Join(sortedKeys(unused), ", ")) + helmAdvice(preview)},
+		PreviewFlags: preview,
 		Risk:         "istiod will ignore the excluded namespaces, including any future workloads and Istio resources in them.",
 	}, snap}}
 }

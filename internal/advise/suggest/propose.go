@@ -2,6 +2,7 @@ package suggest
 
 import (
 	"slices"
+	"sync"
 
 	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
 )
@@ -13,6 +14,8 @@ type proposer struct {
 	risks    *riskAssessor
 	verified []*draft
 	earlier  earlierFailures
+	// isCorrected is true once tracing has rejected a draft, or has added a host to one.
+	isCorrected bool
 }
 
 func newProposer(r *invocation, ev *evidence, omitted omissions) *proposer {
@@ -54,6 +57,7 @@ func (p *proposer) proposeSidecars(depth verification) error {
 			return err
 		}
 		again := p.answerObjections(objections, drafts)
+		p.isCorrected = p.isCorrected || again || slices.ContainsFunc(drafts, isRejected)
 		if again {
 			return p.proposeSidecars(depth)
 		}
@@ -65,13 +69,13 @@ func (p *proposer) proposeSidecars(depth verification) error {
 	if err := p.chooseDeliverable(p.measure(p.verified, applied.Audit)); err != nil {
 		return err
 	}
-	p.report.applied = func() (*audit.Computation, error) {
+	p.report.applied = sync.OnceValues(func() (*audit.Computation, error) {
 		if len(p.report.Proposals) == len(drafts) {
 			return applied, nil
 		}
 		config := withSidecars(p.config(), p.report.proposedSidecars())
-		return audit.Compute(p.snap.WithCluster(p.home.RemoteName(), config), audit.Options{Brief: true, Sizes: true})
-	}
+		return p.current.Change(p.snap.WithCluster(p.home.RemoteName(), config), nil)
+	})
 	return nil
 }
 

@@ -29,17 +29,17 @@ type portProtocol struct {
 	disables func(*networking.VirtualService) []portRoute
 }
 
-var portProtocols = []portProtocol{
-	{
+var (
+	httpProtocol = portProtocol{
 		name: "http", condition: "serves HTTP", fits: usesHTTP, disables: connectionRoutes,
 		risk: "Do not do this for any other protocol, because its connections would fail.",
-	},
-	{
+	}
+	tcpProtocol = portProtocol{
 		name: "tcp", condition: "serves neither HTTP nor gRPC", disables: httpRoutes,
 		fits: func(r dependency.Record) bool { return !usesHTTP(r) && r.Scheme != "grpc" },
 		risk: "HTTP routes, HTTP conditions of policies and request metrics do not apply to a TCP port.",
-	},
-}
+	}
+)
 
 func usesHTTP(r dependency.Record) bool {
 	return r.Scheme == "http" || r.Kind == dependency.Scrape && r.Scheme == ""
@@ -47,7 +47,7 @@ func usesHTTP(r dependency.Record) bool {
 
 // declareProtocols returns one change for each protocol that the undeclared ports of some Services might have.
 func (f *remedyFinder) declareProtocols(refs []result.Ref) (list []candidate) {
-	for _, protocol := range portProtocols {
+	for _, protocol := range []portProtocol{httpProtocol, tcpProtocol} {
 		title := "Declare the ports without a protocol as " + strings.ToUpper(protocol.name)
 		c := candidate{Note{Kind: declaredProtocol, Title: title, Risk: protocol.risk}, withOwnServices(f.snap)}
 		for _, ref := range refs {
@@ -82,8 +82,8 @@ func (f *remedyFinder) declare(snap *snapshot.Snapshot, ref result.Ref, protocol
 	return numbers
 }
 
-func (f *remedyFinder) fitsAllClients(svc *mesh.Service, port mesh.Port, protocol portProtocol) bool {
-	return !slices.ContainsFunc(f.dependencies.Clients(svc.Host), func(r dependency.Record) bool {
+func (b *baseline) fitsAllClients(svc *mesh.Service, port mesh.Port, protocol portProtocol) bool {
+	return !slices.ContainsFunc(b.dependencies.Clients(svc.Host), func(r dependency.Record) bool {
 		return (r.Port == 0 || r.Port == port.Number) && !protocol.fits(r)
 	})
 }

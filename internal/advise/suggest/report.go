@@ -32,6 +32,11 @@ type Report struct {
 	// True if the input is a cluster, and ConfigMaps that its pods refer to were not read.
 	ConfigMapsUnread bool `json:"configMapsUnread,omitempty"`
 
+	// The changes to make, in order. It is omitted without traffic data, for an incomplete input, and with -n, --top or --pushes.
+	Plan *Plan `json:"plan,omitempty"`
+	// The large causes that no change removes.
+	Overheads []Overhead `json:"overheads,omitempty"`
+
 	// All proposed changes, largest saving first: of push traffic with --pushes, and otherwise of configuration.
 	// Each saving is relative to the current mesh, so the savings overlap.
 	Ranking []Change `json:"ranking,omitempty"`
@@ -67,7 +72,7 @@ type Report struct {
 	warningKinds              map[string]WarningKind
 	forGateways, onlyGateways bool // see IsForGateways and HasOnlyGateways
 	unsafeFilterBytes         result.Growth
-	hasDeclined               bool
+	declined                  []string // the namespaces that the destination does not take
 	hasUnverified             bool
 	unseen                    []string // see UnseenNamespaces
 	hasRequestedLogs          bool
@@ -193,9 +198,10 @@ const (
 	Reset       Outcome = "reset"       // plaintext to a server with STRICT mTLS
 	EgressProxy Outcome = "egressProxy" // sent to outboundTrafficPolicy.egressProxy
 	Passthrough Outcome = "passthrough" // delivered without mTLS, routes or traffic policy
+	Arrives     Outcome = "arrives"     // it loses nothing; only for a step of the plan
 )
 
-// Outcomes lists all outcomes, most severe first.
+// Outcomes lists the outcomes of a Risk, most severe first.
 var Outcomes = []Outcome{Misrouted, Unresolved, Blocked, Reset, EgressProxy, Passthrough}
 
 // Risk describes what would happen to requests for hosts that a proposed Sidecar no longer imports.
@@ -267,6 +273,7 @@ type Note struct {
 	name         string   // see Change
 	hidesUnused  bool     // see HidesUnused
 	commandSteps []string // the steps that Commands performs
+	namespaces   []string // of the edited resources; set only for a change that can be a step of the plan
 	// The sizes after the change.
 	proxies []result.Proxy
 	groups  []result.Group

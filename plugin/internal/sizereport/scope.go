@@ -347,4 +347,12 @@ func roughPercent(part, total int64) string {
 	return "about " + percent(part, total)
 }
 
+// upToPercent is like percent, for an upper bound.
+func upToPercent(part, total int64) string {
+	if isBelowOnePercent(part, total) {
+		return percent(part, total)
+	}
+	return "up to " + percent(part, total)
+}
+
 func isBelowOnePercent(part, total int64) bool { return total == 0 || 100*part < total }

@@ -18,7 +18,7 @@ func SuggestHTML(w io.Writer, r *suggest.Report, command Commands, input string)
 	if err != nil {
 		return err
 	}
-	page := &htmlreport.Page{Command: "suggest", Subject: meshText(&before.Audit.Mesh), Input: input, Verdict: verdict(r)}
+	page := &htmlreport.Page{Command: "suggest", Subject: meshText(&before.Audit.Mesh), Input: input, Verdict: leadingVerdict(r)}
 	page.Alerts = slices.Concat(alerts(r, false), warningMessages(r, suggest.KeepsImports, suggest.Detail, suggest.Remark), riskAlert(r))
 	titles, meshes := []string{""}, []*audit.Computation{before}
 	if len(r.Proposals) > 0 {
@@ -32,12 +32,16 @@ func SuggestHTML(w io.Writer, r *suggest.Report, command Commands, input string)
 			{Label: "Estimated saving per istiod pod", Value: memory(r.Selected.Saving)},
 		}
 	}
+	if LeadsWithPlan(r) {
+		page.Stats = planStats(r.Plan)
+		page.Add(planSections(r, command)...)
+	}
 	proposals, risks, err := proposalSections(r)
 	if err != nil {
 		return err
 	}
 	skipped := htmlreport.NewTable(skippedHeading, "Change", "Reason")
-	for _, s := range r.Skipped {
+	for _, s := range skippedChanges(r) {
 		skipped.Add(htmlreport.Text(s.Subject), htmlreport.Text(s.Reason))
 	}
 	next := htmlreport.Section{Title: nextHeading}
@@ -56,18 +60,22 @@ func SuggestHTML(w io.Writer, r *suggest.Report, command Commands, input string)
 		unused.Add(htmlreport.Text(u.Sidecar.Namespace+"/"+u.Sidecar.Name), htmlreport.Text(strings.Join(u.Hosts, ", ")))
 	}
 	page.Add(blocking, htmlreport.Section{Title: "Missing hosts", Findings: missingFindings(r)}, withAmbientRow(ranking, r.Ambient),
-		hidingSection(r), keptSection(r), levelSection(r), proposals, risks,
-		htmlreport.Section{Title: notesHeading, Findings: noteFindings(r.Notes, command)}, unused.Section(""), skipped.Section(""),
+		hidingSection(r), keptSection(r), overheadSection(r), levelSection(r), proposals, risks,
+		htmlreport.Section{Title: notesHeading, Findings: noteFindings(unplanned(r, r.Notes), command)}, unused.Section(""), skipped.Section(""),
 		visibility(titles, meshes...), htmlreport.SizeChanges(sizeChanges(before.Audit, after.Audit)), next, limitations)
 	page.OmitEmptyColumns()
 	return page.Write(w)
 }
 
 func hidingSection(r *suggest.Report) htmlreport.Section {
-	n := hidingNote(r)
-	if n == nil {
+	n := r.HidingNote()
+	if n == nil || isPlanned(r, suggest.HideServices) {
 		return htmlreport.Section{}
 	}
+	return htmlreport.Section{Title: "Unused Services", Findings: []textui.Finding{{Headline: hidingHeading(n), Notes: hidingNotes(n)}}}
+}
+
+func hidingNotes(n *suggest.Note) []textui.Note {
 	notes := []textui.Note{{Label: "run", Code: strings.Join(n.Commands, "\n")}}
 	for _, step := range n.StepsWithoutCommand() {
 		notes = append(notes, textui.Note{Label: "change", Text: step})
@@ -76,7 +84,7 @@ func hidingSection(r *suggest.Report) htmlreport.Section {
 	if len(n.RestoreCommands) > 0 {
 		notes = append(notes, textui.Note{Label: "restore", Code: strings.Join(n.RestoreCommands, "\n")})
 	}
-	return htmlreport.Section{Title: "Unused Services", Findings: []textui.Finding{{Headline: hidingHeading(n), Notes: notes}}}
+	return notes
 }
 
 // riskAlert counts the omitted hosts to which a request would fail.

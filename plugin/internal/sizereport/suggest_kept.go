@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/internal/advise/suggest"
-	"github.com/mesh-audit/mesh-audit/internal/lib/shell"
 	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/report/htmlreport"
@@ -13,7 +12,7 @@ import (
 // keptTexts returns the reason why some workloads keep their imports, and the remedy.
 func keptTexts(k *suggest.KeptImports) (reason, remedy string) {
 	const readDetails = "see the skipped proposal in --all"
-	force := "add " + shell.Join("-n", k.Namespace, "--force") + " (rare calls can fail)"
+	const listHosts = "list their hosts in a CSV file" // with --force instead, diff would fail
 	switch k.Reason {
 	case suggest.KeptNotReported:
 		return "not in the traffic data", "add its metrics; check the PodMonitor"
@@ -26,11 +25,11 @@ func keptTexts(k *suggest.KeptImports) (reason, remedy string) {
 	case suggest.KeptShortPeriod:
 		return "less than a week of data", "collect more with --save-traffic"
 	case suggest.KeptBatch:
-		return "short-lived batch pods", force
+		return "short-lived batch pods", listHosts
 	case suggest.KeptJobNotRun:
 		return "CronJob has not run", "list its hosts in a CSV file"
 	case suggest.KeptIdle:
-		return "idle workloads, no data", force
+		return "idle workloads, no data", listHosts
 	case suggest.KeptProxyless:
 		return "proxyless gRPC", "none needed: no Envoy gets these bytes"
 	case suggest.KeptForwarder:
@@ -45,13 +44,23 @@ func keptTexts(k *suggest.KeptImports) (reason, remedy string) {
 		return "incomplete input", readDetails
 	case suggest.KeptUnsafe:
 		return "failed verification", readDetails
+	case suggest.KeptNotWritable:
+		return "--update cannot write it", readDetails
 	}
 	return string(k.Reason), readDetails
 }
 
+// keptImports returns the sizes after the plan, if the report leads with it.
+func keptImports(r *suggest.Report) []suggest.KeptImports {
+	if LeadsWithPlan(r) {
+		return r.Plan.KeptImports
+	}
+	return r.KeptImports
+}
+
 // listedKeptImports omits, by default, the workloads without running pods, which hold no saving back.
 func (r *suggestPage) listedKeptImports() []suggest.KeptImports {
-	return slices.DeleteFunc(slices.Clone(r.KeptImports), func(k suggest.KeptImports) bool { return k.Bytes == 0 && !r.all })
+	return slices.DeleteFunc(slices.Clone(keptImports(r.Report)), func(k suggest.KeptImports) bool { return k.Bytes == 0 && !r.all })
 }
 
 // printKeptImports shows what holds the saving back.
@@ -73,9 +82,8 @@ func (r *suggestPage) printKeptImports(p *textui.Printer) {
 
 func keptSection(r *suggest.Report) htmlreport.Section {
 	table := htmlreport.NewTable("Namespaces that keep their imports", "Namespace", "Receives", "Reason", "Remedy", "Workloads")
-	for i := range r.KeptImports {
-		k := &r.KeptImports[i]
-		reason, remedy := keptTexts(k)
+	for _, k := range keptImports(r) {
+		reason, remedy := keptTexts(&k)
 		table.Add(htmlreport.Text(k.Namespace), htmlreport.Bytes(k.Bytes), htmlreport.Text(reason), htmlreport.Text(remedy),
 			htmlreport.Text(textui.Examples(k.Workloads, fewNames)))
 	}

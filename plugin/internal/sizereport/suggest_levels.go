@@ -21,10 +21,10 @@ func levelName(r *suggest.Report, l suggest.LevelSummary) string {
 	return name
 }
 
-// largerLevelText names a level that would save much more. A report with proposals compares the levels beside their risks instead.
+// largerLevelText names a level that would save much more. A plan has that step, and proposals compare the levels by their risks.
 func largerLevelText(r *suggest.Report) string {
 	i := slices.IndexFunc(r.Levels, func(l suggest.LevelSummary) bool { return l.SavesMuchMore })
-	if i < 0 || len(r.Proposals) > 0 {
+	if i < 0 || len(r.Proposals) > 0 || r.Plan != nil {
 		return ""
 	}
 	l := r.Levels[i]
@@ -50,7 +50,7 @@ func levelRows(r *suggest.Report) (rows [][]string) {
 		saving := percent(max(l.SavedBytes, 0), r.Bytes)
 		if l.Proposed {
 			name += " (proposed)"
-		} else {
+		} else if l.IsEstimate() {
 			saving += " (est.)"
 		}
 		cutOff := "not tested"
@@ -75,6 +75,14 @@ func callNames(calls []suggest.Call, most int) string {
 		names = append(names, c.Client+" to "+naming.ShortName(c.Host))
 	}
 	return textui.Examples(names, most)
+}
+
+func backtestText(r *suggest.Report, l suggest.LevelSummary) string {
+	calls := callCount(l.Backtest.CutOff)
+	if len(l.Backtest.CutOff) == 1 {
+		calls = callNames(l.Backtest.CutOff, 1)
+	}
+	return "Applied a week ago, " + levelName(r, l) + " would have cut off " + calls
 }
 
 // levelNotes explain levelRows, with a limit on the names in each list.
@@ -120,12 +128,8 @@ func backtestLines(r *suggest.Report) (lines []string) {
 		if l.Proposed {
 			text = level + " (proposed) saves " + saving + "."
 		}
-		if b := l.Backtest; b != nil {
-			calls := callCount(b.CutOff)
-			if len(b.CutOff) == 1 {
-				calls = callNames(b.CutOff, 1)
-			}
-			text = "Applied a week ago, " + level + " would have cut off " + calls + " (saving: " + saving + ")."
+		if l.Backtest != nil {
+			text = backtestText(r, l) + " (saving: " + saving + ")."
 		}
 		lines = append(lines, text)
 	}

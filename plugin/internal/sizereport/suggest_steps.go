@@ -16,8 +16,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/plugin/internal/update"
 )
 
-// SnapshotFile has the mesh before the rollout, in the commands that reports print.
-const SnapshotFile = "before.snap"
+// PreviewFile has the mesh with which a printed command compares a setting.
+const PreviewFile = "preview.snap"
 
 // InputFile replaces standard input in the commands that reports print, and SaveInput is the step that creates it.
 const (
@@ -29,11 +29,18 @@ const (
 type Commands struct {
 	Suggest, Apply  string
 	SuggestAnywhere string // Suggest with absolute paths
+	Workloads       string // Suggest with --per workload
+	Delete          string
 	Diff            string // includes the manifests if Directory is set; it is then empty if the input has none
 	Preview         string // takes the flags of a setting; it can have several lines
 	Check           string // finds the hosts that the Sidecars omit
 	Snapshot        string // empty if no step needs a snapshot
 	Scope           string // empty unless the saving can be confirmed in a cluster
+
+	// NewSnapshots are file names for Snapshot, one for each Sidecar step. None exists yet, because an earlier one can be the baseline.
+	NewSnapshots     []string
+	DiffIsOnSnapshot bool // Diff needs --on with that file
+	FileExists       bool // the path for --update already has Sidecars
 
 	File          string // of --update, or the input file that suggest generated; can be empty
 	Directory     string // for --update, if the Sidecars belong with a repository's deployers; can be empty
@@ -57,12 +64,13 @@ func (c Commands) Update(r *suggest.Report) string {
 		c.Suggest += " --prometheus auto"
 	}
 	if c.Canary {
-		return c.Suggest + " -o yaml > " + c.file()
+		return c.Suggest + " -o yaml > " + c.Target()
 	}
-	return c.Suggest + " --update " + shell.Join(c.file())
+	return c.Suggest + " --update " + shell.Join(c.Target())
 }
 
-func (c Commands) file() string {
+// Target returns the path to which the printed commands write the Sidecars.
+func (c Commands) Target() string {
 	if c.Canary {
 		return "canary.yaml"
 	}
@@ -161,15 +169,44 @@ func managerOf(r *suggest.Report) (manager string) {
 
 func nextSteps(r *suggest.Report, c Commands) []textui.Note {
 	switch {
-	case len(r.Proposals) == 0 && (r.Traffic != nil || len(r.Notes) == 0) || incomplete(r) || r.HasOnlyGateways():
+	case len(r.Proposals) == 0 && (r.Traffic != nil || len(r.Notes) == 0) || incomplete(r) || r.HasOnlyGateways() || LeadsWithPlan(r):
 		return nil
 	case r.Traffic == nil:
 		const text = "Verify the changes against the traffic in your cluster's Prometheus, or specify a file with --traffic:"
 		return []textui.Note{{Label: "1.", Text: text, Code: c.Suggest + " --prometheus auto"}}
 	}
+	return numbered(c.sidecarSteps(r, r))
+}
+
+func numbered(steps []textui.Note) []textui.Note {
+	for i := range steps {
+		steps[i].Label = fmt.Sprint(i+1, ".")
+	}
+	return steps
+}
+
+// sidecarSteps returns the steps for the proposals of sidecars, which is the report or a step of its plan.
+func (c Commands) sidecarSteps(r, sidecars *suggest.Report) []textui.Note {
+	steps := c.writeAndDeploy(r, sidecars)
+	if c.Demo {
+		return steps
+	}
+	if advice := logAdvice(r); advice != "" && !c.Canary {
+		steps = append(steps, textui.Note{Text: advice})
+	}
+	if c.Scope != "" {
+		steps = append(steps, textui.Note{Text: "Confirm the saving:", Code: c.Scope + " --since " + c.NewSnapshots[0]})
+	}
+	return append(steps, textui.Note{Text: "Check for missing hosts daily (see docs/after-rollout.md):", Code: c.Check})
+}
+
+func (c Commands) writeAndDeploy(r, sidecars *suggest.Report) []textui.Note {
+	if c.DiffIsOnSnapshot {
+		c.Diff += " --on " + c.NewSnapshots[0]
+	}
 	text := "Write the Sidecars to a file, check it, and review it:"
-	write := []string{c.Update(r), c.Diff + " -f " + shell.Join(c.file()) + " --fail-on lost"}
-	deploy := c.rollout(c.file(), managerOf(r))
+	write := []string{c.Update(r), c.Diff + " -f " + shell.Join(c.Target()) + " --fail-on lost"}
+	deploy := c.rollout(c.Target(), managerOf(sidecars))
 	if c.Directory != "" {
 		text = "Write the Sidecars where the repository deploys them, check them, and review them:"
 		write[1] = c.Diff + " --fail-on lost"
@@ -180,23 +217,13 @@ func nextSteps(r *suggest.Report, c Commands) []textui.Note {
 		write = write[:1]
 	}
 	if c.Snapshot != "" {
-		write = slices.Insert(write, 0, c.Snapshot+" -o "+SnapshotFile)
+		write = slices.Insert(write, 0, c.Snapshot+" -o "+c.NewSnapshots[0])
 	}
 	steps := []textui.Note{{Text: text, Code: strings.Join(write, "\n")}}
-	if !c.Demo {
-		steps = append(steps, deploy)
-		if advice := logAdvice(r); advice != "" && !c.Canary {
-			steps = append(steps, textui.Note{Text: advice})
-		}
-		if c.Scope != "" {
-			steps = append(steps, textui.Note{Text: "Confirm the saving:", Code: c.Scope + " --since " + SnapshotFile})
-		}
-		steps = append(steps, textui.Note{Text: "Check for missing hosts daily (see docs/after-rollout.md):", Code: c.Check})
+	if c.Demo {
+		return steps
 	}
-	for i := range steps {
-		steps[i].Label = fmt.Sprint(i+1, ".")
-	}
-	return steps
+	return append(steps, deploy)
 }
 
 func printStep(p *textui.Printer, step textui.Note) {

@@ -33,40 +33,60 @@ func SuggestText(p *textui.Printer, r *suggest.Report, command Commands, all boo
 	if all {
 		page.rows = math.MaxInt
 	}
-	headline := verdict(r)
-	p.Headline(headline.Style, headline.Label, headline.Text)
-	for _, m := range alerts(r, !all) {
-		p.Headline(m.Style, m.Label, m.Text)
-	}
+	printMessages(p, leadingVerdict(r))
+	printMessages(p, alerts(r, !all)...)
 	p.Blank()
+	if LeadsWithPlan(r) {
+		page.printPlan(p)
+		return p.Err()
+	}
 	printSome(p, missingFindings(r), page.rows, p.Finding)
 	page.printRanking(p)
 	page.printUnsafeFilter(p)
-	page.printKeptImports(p)
-	p.Blank()
-	for _, m := range page.otherWarnings() {
-		p.Headline(m.Style, m.Label, m.Text)
-	}
-	page.printRisk(p)
-	if all || top > 0 {
-		page.printProposals(p)
-	}
-	page.printHiding(p)
-	page.printChanges(p)
-	page.printRemarks(p)
+	page.printCauses(p)
+	page.printDetails(p, top)
 	if steps := nextSteps(r, command); len(steps) > 0 {
-		section := p.Section(nextHeading)
-		if command.Stdin {
-			section.Text(SaveInput)
-		}
-		for _, step := range steps {
-			printNumberedStep(section, step)
-		}
+		printSteps(p.Section(nextHeading), steps, command)
 	} else {
 		p.Blank()
 	}
 	page.printRest(p)
 	return p.Err()
+}
+
+func printMessages(p *textui.Printer, messages ...htmlreport.Message) {
+	for _, m := range messages {
+		p.Headline(m.Style, m.Label, m.Text)
+	}
+}
+
+// printCauses explains what is left.
+func (r *suggestPage) printCauses(p *textui.Printer) {
+	r.printKeptImports(p)
+	for _, text := range overheadLines(r.Report) {
+		p.Text(text)
+	}
+	p.Blank()
+	printMessages(p, r.otherWarnings()...)
+}
+
+func (r *suggestPage) printDetails(p *textui.Printer, top int) {
+	r.printRisk(p)
+	if r.all || top > 0 {
+		r.printProposals(p)
+	}
+	r.printHiding(p)
+	r.printChanges(p)
+	r.printRemarks(p)
+}
+
+func printSteps(p *textui.Printer, steps []textui.Note, c Commands) {
+	if c.Stdin {
+		p.Text(SaveInput)
+	}
+	for _, step := range steps {
+		printNumberedStep(p, step)
+	}
 }
 
 // printNumberedStep puts a short command on the line of its text.
@@ -125,11 +145,12 @@ func (r *suggestPage) shownNotes() int {
 
 // printHiding prints the change that hides unused Services, whatever its rank, because it needs no file and no daily check.
 func (r *suggestPage) printHiding(p *textui.Printer) {
-	note := hidingNote(r.Report)
-	if note == nil {
-		return
+	if note := r.HidingNote(); note != nil && !isPlanned(r.Report, suggest.HideServices) {
+		r.printHidingNote(p.Section(hidingHeading(note)), note)
 	}
-	section := p.Section(hidingHeading(note))
+}
+
+func (r *suggestPage) printHidingNote(section *textui.Printer, note *suggest.Note) {
 	section.Code(strings.Join(note.Commands, "\n"))
 	printSome(section, note.StepsWithoutCommand(), r.rows, section.Text)
 	section.Text(note.Risk)
@@ -140,7 +161,7 @@ func (r *suggestPage) printHiding(p *textui.Printer) {
 }
 
 func (r *suggestPage) printChanges(p *textui.Printer) {
-	findings := noteFindings(r.Notes[:r.shownNotes()], r.command)
+	findings := noteFindings(unplanned(r.Report, r.Notes[:r.shownNotes()]), r.command)
 	if len(findings) == 0 {
 		return
 	}
@@ -168,7 +189,7 @@ func (r *suggestPage) printRemarks(p *textui.Printer) {
 	for _, u := range r.Unused {
 		unused = append(unused, unusedText(u)+": "+textui.Examples(u.Hosts, r.rows))
 	}
-	for _, s := range r.Skipped {
+	for _, s := range skippedChanges(r.Report) {
 		skipped = append(skipped, s.Subject+": "+s.Reason)
 	}
 	printLines(p, unusedHeading, unused, r.rows)
@@ -251,6 +272,8 @@ func (r *suggestPage) printRanking(p *textui.Printer) {
 	}
 }
 
+const filterRisk = "With the gateway cluster filter, requests can briefly get 503 if routes change."
+
 // gatewayFilterRisk returns a note if the report ranks the filter without its details. Unlike other changes, it can fail verified traffic.
 func (r *suggestPage) gatewayFilterRisk(ranked []suggest.Change) []string {
 	i := slices.IndexFunc(r.Notes, func(n suggest.Note) bool { return n.Kind == suggest.GatewayClusterFilter })
@@ -258,7 +281,7 @@ func (r *suggestPage) gatewayFilterRisk(ranked []suggest.Change) []string {
 	if !isRanked || i < r.shownNotes() {
 		return nil
 	}
-	return []string{"With the gateway cluster filter, requests can briefly get 503 if routes change."}
+	return []string{filterRisk}
 }
 
 func (r *suggestPage) printProposals(p *textui.Printer) {

@@ -25,7 +25,8 @@ func TestDefaultReportOmitsOnlyDetails(t *testing.T) {
 		true:  {"/default": 9, "Annotate": 6, "pending": 9, "is short": 6, "Export less": 6, "--since": 1},
 	} {
 		var out strings.Builder
-		if err := SuggestText(textui.New(&out, 0, false), r, Commands{Scope: "scope"}, all, 0); err != nil {
+		commands := Commands{Scope: "scope", NewSnapshots: []string{"before.snap"}}
+		if err := SuggestText(textui.New(&out, 0, false), r, commands, all, 0); err != nil {
 			t.Fatal(err)
 		}
 		for text, count := range want {
@@ -38,9 +39,11 @@ func TestDefaultReportOmitsOnlyDetails(t *testing.T) {
 
 func TestHeadlineHidesNoCostOrSaving(t *testing.T) {
 	proposed := suggest.Total{Sidecars: 1, Saving: suggest.Saving{Bytes: 750_000}}
+	tiny := suggest.Total{Sidecars: 1, Saving: suggest.Saving{Bytes: 9_000}}
 	for want, r := range map[string]*suggest.Report{
 		"and 65% (to 350.0 kB)":             {Selected: proposed, Available: proposed, SavingWithAccessLogs: &suggest.Saving{Bytes: 650_000}},
 		"the configuration grows to 1.1 MB": {Selected: proposed, Available: proposed, SavingWithAccessLogs: &suggest.Saving{Bytes: -100_000}},
+		"configuration by less than 1%":     {Selected: tiny, Available: tiny},
 		"--per workload could cut proxy configuration by up to 570.0 kB (57%)": {Levels: []suggest.LevelSummary{
 			{Level: suggest.PerNamespace, Proposed: true}, {Level: suggest.PerWorkload, SavedBytes: 570_000, SavesMuchMore: true},
 		}},

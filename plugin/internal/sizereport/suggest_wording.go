@@ -39,8 +39,8 @@ func verdict(r *suggest.Report) htmlreport.Message {
 	case selected.Saving.Bytes <= 0:
 		m.Text = fmt.Sprintf("%s would add %s of proxy configuration.", subject, textui.Bytes(-selected.Saving.Bytes))
 	case r.Traffic == nil:
-		m.Text = fmt.Sprintf("%s could save up to %s of proxy memory, and cut proxy configuration by up to %s %s.",
-			subject, textui.Memory(selected.Saving.ProxyMemory), percent(selected.Saving.Bytes, r.Bytes), sizes)
+		m.Text = fmt.Sprintf("%s could save up to %s of proxy memory, and cut proxy configuration by %s %s.",
+			subject, textui.Memory(selected.Saving.ProxyMemory), upToPercent(selected.Saving.Bytes, r.Bytes), sizes)
 	default:
 		m.Text = fmt.Sprintf("%s would save %s of proxy memory, and cut proxy configuration by %s %s.",
 			subject, textui.Memory(selected.Saving.ProxyMemory), percent(selected.Saving.Bytes, r.Bytes), sizes)
@@ -102,6 +102,8 @@ func alerts(r *suggest.Report, isBrief bool) []htmlreport.Message {
 			Style: textui.Warning, Label: "No traffic data:", Text: "these changes keep the hosts that the manifests refer to, " +
 				"but might hide other hosts that are in use.",
 		})
+	case LeadsWithPlan(r):
+		out = planAlerts(r, isBrief)
 	case len(r.Proposals)+len(r.Notes) > 0 && !incomplete(r):
 		out = append(out, htmlreport.Message{Style: textui.Success, Label: "Verified:", Text: verifiedText(r, isBrief)})
 	}
@@ -181,16 +183,6 @@ func missingFindings(r *suggest.Report) []textui.Finding {
 		})
 	}
 	return out
-}
-
-// hidingNote returns the change that hides unused Services, or nil.
-func hidingNote(r *suggest.Report) *suggest.Note {
-	for i := range r.Notes {
-		if r.Notes[i].HidesUnused() {
-			return &r.Notes[i]
-		}
-	}
-	return nil
 }
 
 func hidingHeading(n *suggest.Note) string {

@@ -24,14 +24,22 @@ func placesInDefaultFile() map[source.ID]delivery.Place {
 
 // Directory returns the path for --update if the input is a repository whose deployers must be found, or "".
 func (in *Input) Directory() string {
-	o := &in.Rendering
 	isManaged := slices.ContainsFunc(in.Mesh.Workloads, func(w snapshot.Workload) bool { return w.ManagedBy != nil })
+	if root := in.repositoryRoot(); root != "" || !isManaged {
+		return root
+	}
+	return "."
+}
+
+// repositoryRoot returns "" unless the input shows where the repository is.
+func (in *Input) repositoryRoot() string {
+	o := &in.Rendering
 	for _, name := range slices.Concat(o.Kustomizations, o.Filenames) {
 		if at := source.Open(nil, name); at.IsDir() {
 			return at.Root().String()
 		}
 	}
-	if isManaged || in.Environment != "" {
+	if in.Environment != "" {
 		return "."
 	}
 	return ""

@@ -8,6 +8,7 @@ export interface Chart {
   treemap?: Tile;
   changes?: SizeChange[];
   timeline?: Timeline;
+  bars?: Bar[];
   limit?: number;
   above?: number;
 }
@@ -71,6 +72,11 @@ export interface SizeChange {
   proxies: number;
   before: number;
   after: number;
+}
+
+export interface Bar {
+  label: string;
+  bytes: number;
 }
 
 export interface Timeline {

@@ -1,5 +1,6 @@
 // Adds charts, sorting and search to a page that is already complete without them.
 import { drawAccessMatrix } from "./access";
+import { drawBars } from "./bars";
 import { drawChanges } from "./changes";
 import { addCopyButton } from "./copy";
 import type { Chart } from "./data";
@@ -22,6 +23,7 @@ function draw(chart: Chart, width: number, signal: AbortSignal): Node[] {
   if (chart.treemap) return drawTreemap(chart.treemap, chart.finding, width);
   if (chart.changes) return drawChanges(chart.changes, chart, width);
   if (chart.timeline) return drawTimeline(chart.timeline, chart.finding, width);
+  if (chart.bars) return drawBars(chart.bars, chart.finding, width);
   return [];
 }
 

@@ -6,7 +6,7 @@ import { application, manifest, open, report, save, savedPicture, screenshot } f
 
 const demos = {
   scope: { args: ["scope", "--demo"], verdict: /^27 proxies receive/, charts: 2 },
-  suggest: { args: ["suggest", "--demo"], verdict: /^3 Sidecars would save/, charts: 3 },
+  suggest: { args: ["suggest", "--demo"], verdict: /^3 steps would cut/, charts: 4 },
   diff: { args: ["diff", "--demo", "--delete", "svc/shop/cart"], verdict: /^BREAKING/, charts: 2 },
   access: { args: ["access", "--demo=ambient"], verdict: /^\d+ services: 1 reachable from outside/, charts: 1 },
   lint: { args: ["lint", "--demo"], verdict: /^Found \d+ errors/, charts: 0 },
@@ -167,6 +167,19 @@ test("suggest names its input and starts with the proposals", async (t) => {
   const headings = await page.locator("h2").allInnerTexts();
   assert.deepEqual(headings.slice(0, 4), ["Changes by saving", "Saving and measured risk", "Proposed Sidecars", "Risks"]);
   assert.equal(await page.locator(".inspector h3").count(), 2);
+});
+
+test("suggest starts with the plan, whose bars are proportional to what is left", async (t) => {
+  const { plan }: { plan: { now: { bytes: number }; steps: { left: { bytes: number } }[] } } = JSON.parse(
+    report("json", demos.suggest.args),
+  );
+  const page = await open(t, report("html", demos.suggest.args));
+  assert.deepEqual((await page.locator("h2").allInnerTexts()).slice(0, 2), ["Plan", "Next steps"]);
+  const widths = await page.locator("#plan .left rect").evaluateAll((bars) => bars.map((bar) => Number(bar.getAttribute("width"))));
+  assert.deepEqual(
+    widths.map((width) => (width / (widths[0] ?? 1)).toFixed(3)),
+    [plan.now, ...plan.steps.map((step) => step.left)].map((left) => (left.bytes / plan.now.bytes).toFixed(3)),
+  );
 });
 
 test("the before-and-after picture has both matrices", async (t) => {

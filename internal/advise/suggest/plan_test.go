@@ -1,0 +1,90 @@
+package suggest
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+)
+
+func maintaining(namespace, name string) *Destination {
+	meta := snapshot.Meta{Kind: "Sidecar", Namespace: namespace, Name: name}
+	return &Destination{Maintained: map[snapshot.Key]bool{meta.Key(): true}}
+}
+
+func TestWorkloadSidecarsInherit(t *testing.T) {
+	const calls = "shop,web,a.api\nshop,cart,b.api\n"
+	const halfOfOps = "shop,cart,a.ops\nshop,cart,b.ops\nshop,cart,c.ops\nshop,cart,d.ops\nshop,web,e.ops\n"
+	for name, c := range map[string]struct{ hosts, observed, want string }{
+		"a neighbor's host":         {"api/a.api@, api/b.api@", calls, "api/a.api@"},
+		"a host that was added":     {"api/a.api@, api/b.api@, api/c.api@", calls, "api/a.api@ api/c.api@"},
+		"a wildcard that was added": {"api/*", calls, "api/*"},
+		"a generated wildcard":      {"ops/*", halfOfOps, "ops/e.ops@"},
+		"a host that was added before its namespace was mostly needed": {
+			"ops/a.ops@, ops/b.ops@, ops/c.ops@, ops/d.ops@, ops/e.ops@, ops/j.ops@", halfOfOps, "ops/e.ops@ ops/j.ops@",
+		},
+		"istiod's namespace": {"api/a.api@, api/b.api@, istio-system/*", calls, "api/a.api@ istio-system/*"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			mesh := baseMesh() + deployment("shop/cart", 1, "") + service("shop/cart", httpPort) +
+				object("Sidecar", "shop/default", "egress: [{hosts: [./*, "+c.hosts+"]}]")
+			snap, o := prepare(t, mesh, c.observed, Options{Per: PerWorkload, Namespace: "shop", Destination: maintaining("shop", "default")})
+			r, err := Run(t.Context(), snap, o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if want := "web: ./web.shop@ " + c.want; !slices.Contains(strings.Split(summary(r), "; "), want) {
+				t.Errorf("got %q, want %q", summary(r), want)
+			}
+		})
+	}
+}
+
+func TestPlanKeepsTheWildcardsOfAnUpdate(t *testing.T) {
+	mesh := baseMesh() + object("Sidecar", "shop/default", "egress: [{hosts: [./*, api/*]}]")
+	for _, isMaintained := range []bool{false, true} {
+		r := run(t, mesh, webToA, Options{AsUpdate: func(o *Options) {
+			if isMaintained {
+				o.Destination = maintaining("shop", "default")
+			}
+		}})
+		editsShop := slices.ContainsFunc(r.Plan.Steps, func(s Step) bool { return slices.Contains(s.Namespaces, "shop") })
+		if editsShop == isMaintained {
+			t.Errorf("maintained: %t; steps: %+v", isMaintained, r.Plan.Steps)
+		}
+	}
+}
+
+func TestOverheadsEqualTheSavingOfAnEdit(t *testing.T) {
+	ports := func(protocol string) string {
+		return deployment("shop/web", 2, "") + service("shop/web", "ports: [{name: a, port: 80"+protocol+"}, {name: b, port: 81"+protocol+"}]")
+	}
+	declared := ports(", appProtocol: http")
+	for name, c := range map[string]struct {
+		mesh string
+		want OverheadKind
+	}{
+		"mesh configuration": {declared + meshConfig("{accessLogFile: /dev/stdout, accessLogEncoding: JSON}"), LoggedRequests},
+		"Telemetry":          {declared + object("Telemetry", "shop/logs", "accessLogging: [{providers: [{name: envoy}]}]"), LoggedRequests},
+		"ports":              {ports(""), UndeclaredProtocols},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, without := run(t, c.mesh, "", Options{DeclaredOnly: true}), run(t, declared, "", Options{DeclaredOnly: true})
+			saved := r.Bytes - r.Selected.Saving.Bytes - (without.Bytes - without.Selected.Saving.Bytes)
+			if len(without.Overheads) > 0 || len(r.Overheads) != 1 || r.Overheads[0].Kind != c.want || r.Overheads[0].Bytes != saved {
+				t.Errorf("got %+v, and %+v without the cause; want %d bytes", r.Overheads, without.Overheads, saved)
+			}
+		})
+	}
+}
+
+func TestHelmAdvice(t *testing.T) {
+	for flag, want := range map[string]bool{
+		"s[0].matchLabels.mesh=true,s[0].key=a": true, "s[0].values={a,2024}": true, "s[0].matchLabels.mesh=on,s[0].values={a1,truest}": false,
+	} {
+		if got := strings.Contains(helmAdvice([]string{"--set-mesh", flag}), "--set-string"); got != want {
+			t.Errorf("%s: got %t", flag, got)
+		}
+	}
+}
