@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -175,9 +176,10 @@ func TestPrintedCommandsKeepTheBaseline(t *testing.T) {
 	write(t, "mesh.yaml", meshtest.Namespaces("shop")+meshtest.Workload{Name: "shop/web"}.String()+unusedServices(3))
 	write(t, "calls.csv", "shop,web,idle0.shop\n")
 	write(t, "before.snap", "the baseline")
+	snapshotCommand := regexp.MustCompile(` kubectl mesh-audit snapshot .*`)
 	for _, selection := range []string{"--all", "--namespace=shop"} {
 		_, report, _ := run(t, "suggest", "-f", "mesh.yaml", "--traffic", "calls.csv", selection)
-		if !strings.Contains(runPrinted(t, report), "snapshot") {
+		if runPrinted(t, strings.Join(snapshotCommand.FindAllString(report, -1), "\n")) == "" {
 			t.Errorf("no command saves a snapshot:\n%s", report)
 		}
 		if text, _ := os.ReadFile("before.snap"); string(text) != "the baseline" {

@@ -101,5 +101,9 @@ func (c Commands) afterHiding(n *suggest.Note) (notes []textui.Note) {
 }
 
 func (c Commands) filterNotes(n *suggest.Note) []textui.Note {
-	return append(noteFindings([]suggest.Note{*n}, c)[0].Notes, textui.Note{Label: "undo", Text: "Remove the variable from istiod."})
+	checked := *n
+	if len(n.PreviewFlags) > 0 { // otherwise, diff exits with 1 for the intended change
+		checked.PreviewFlags = slices.Concat(n.PreviewFlags, []string{"--fail-on", "lost"})
+	}
+	return append(noteFindings([]suggest.Note{checked}, c)[0].Notes, textui.Note{Label: "undo", Text: "Remove the variable from istiod."})
 }
