@@ -85,7 +85,8 @@ func cutOffClient(name string) (before, after string) {
 	return before + client, after + client
 }
 
-const statusRule = "{from: [{source: {principals: [cluster.local/ns/books/sa/reader]}}], to: [{operation: {methods: [GET], paths: [/status]}}]}"
+const statusRule = "{from: [{source: {principals: [cluster.local/ns/books/sa/reader]}}], " +
+	"to: [{operation: {methods: [GET], paths: [/status]}}]}"
 
 func openStatus(name string) (before, after string) {
 	return plainBookService(name) + closingPolicy(name), plainBookService(name) + closingPolicy(name, statusRule)

@@ -14,8 +14,8 @@ import (
 
 // reviewNotes returns what a reviewer should know about one environment, apart from its problems.
 func (v *diffView) reviewNotes(problems []*changeFinding) []*changeFinding {
-	notes := slices.Concat(v.accessNotes(), v.misnamedGatewayNotes(), v.warningNotes(), v.alertNotes(problems), v.rolloutNotes(problems), v.lintNotes(problems),
-		v.reroutingNotes(), v.acceptedNotes(), v.unknownNotes(problems))
+	notes := slices.Concat(v.accessNotes(), v.misnamedGatewayNotes(), v.warningNotes(), v.alertNotes(problems), v.rolloutNotes(problems),
+		v.lintNotes(problems), v.reroutingNotes(), v.acceptedNotes(), v.unknownNotes(problems))
 	if v.isBlockedByRequests() { // the rest can wait until the author has dealt with those
 		return notes
 	}

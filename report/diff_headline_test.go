@@ -63,19 +63,20 @@ func TestHeadlineAgreesWithExitCode(t *testing.T) {
 }
 
 func TestHeadlineNamesHostsAndClients(t *testing.T) {
-	fails := func(host, kind, group string, pods int) result.CallChange {
-		from := result.Caller{Namespace: "shop", Name: "web", Kind: kind}
-		return result.CallChange{Fate: result.CallFails, Host: host, From: from, ClientGroup: group, Callers: pods}
+	fails := func(host, kind, client string) result.CallChange {
+		from := result.Caller{Namespace: "shop", Name: client, Kind: kind}
+		return result.CallChange{Fate: result.CallFails, Host: host, From: from, After: result.Outcome{Text: "403"}}
 	}
-	cart, public := fails("cart.shop.svc.cluster.local", result.Sidecar, "c1", 11), fails("a.example", result.Router, "c2", 2)
+	cart := fails("cart.shop.svc.cluster.local", result.Sidecar, "web")
+	public := fails("a.example", result.Router, "ingress")
 	for want, calls := range map[string][]result.CallChange{
-		"cart.shop (from 11 pods)":                               {cart, cart},
-		"cart.shop (from at least 11 pods)":                      {cart, fails(cart.Host, result.Sidecar, "c3", 2)},
-		"a.example (via a gateway) and cart.shop (from 11 pods)": {public, cart},
-		"3 hosts": {public, cart, fails("*", result.Sidecar, "c1", 11)},
+		"cart.shop (from shop/web)":                               {cart, cart},
+		"cart.shop (from shop/web, shop/admin)":                   {cart, fails(cart.Host, result.Sidecar, "admin")},
+		"a.example (via a gateway) and cart.shop (from shop/web)": {public, cart},
+		"a.example (via a gateway) and 2 more hosts":              {public, cart, fails("*", result.Sidecar, "web")},
 	} {
 		d := &result.Diff{Summary: result.DiffSummary{Proxies: 13, Changed: 12}, Calls: calls}
-		if got := headline(t, d); got != "BREAKING: requests to "+want+" will fail." {
+		if got := headline(t, d); got != "BREAKING: requests to "+want+" will fail (403)." {
 			t.Errorf("got %q, want %s", got, want)
 		}
 	}

@@ -78,6 +78,7 @@ func (v *diffView) editedInputNotes() []*changeFinding {
 	if names = distinct(names); len(names) == 0 {
 		return nil
 	}
-	text := listText(names, namedClients) + verb(len(names), " was", " were") + " not fully analyzed. The edits are assumed not to affect traffic"
+	text := listText(names, namedClients) + verb(len(names), " was", " were") +
+		" not fully analyzed. The edits are assumed not to affect traffic"
 	return []*changeFinding{{kind: limitationNote, text: text, places: distinct(files)}}
 }
