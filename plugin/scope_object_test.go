@@ -1,12 +1,15 @@
 package plugin_test
 
 import (
+	"errors"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"k8s.io/apimachinery/pkg/util/sets"
+	"sigs.k8s.io/yaml"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
@@ -23,6 +26,11 @@ func otherKinds(r *meshtest.Random) string {
 		meshtest.Object("VirtualService", "shop/db", "hosts: [db]", "tcp: [{route: [{destination: {host: pay, port: {number: 80}}}]}]") +
 		meshtest.Object("EnvoyFilter", "front/timeout", strings.Replace(patch, "%s", "operation: MERGE, value: {connect_timeout: 3s}", 1)) +
 		meshtest.Object("EnvoyFilter", "edge/remove", strings.Replace(patch, "%s", "operation: REMOVE", 1)) +
+		meshtest.Object("EnvoyFilter", "shop/old-version",
+			strings.NewReplacer("%s", "operation: REMOVE", "match: {", "match: {proxy: {proxyVersion: '^1.19'}, ").Replace(patch)) +
+		meshtest.Object("EnvoyFilter", "shop/other-host", strings.NewReplacer("%s", "operation: REMOVE", "pay.", "none.").Replace(patch)) +
+		meshtest.Object("EnvoyFilter", "istio-system/no-ui",
+			strings.NewReplacer("%s", "operation: REMOVE", "pay.shop", "ui.front").Replace(patch)) +
 		meshtest.Object("RequestAuthentication", "shop/jwt", "selector: {matchLabels: {app: pay}}",
 			"jwtRules: [{issuer: example, jwksUri: 'http://127.0.0.1/keys'}]") +
 		meshtest.Object("PeerAuthentication", "front/strict", "mtls: {mode: STRICT}") +
@@ -38,7 +46,7 @@ func TestScopeOfResourceEqualsItsDeletion(t *testing.T) {
 		"PeerAuthentication", "RequestAuthentication", "Telemetry",
 	}
 	// If a report explains a difference, it must still be of a sort that its kind can cause.
-	mayChangeNothing := sets.New("DestinationRule", "Gateway", "Sidecar", "EnvoyFilter", "PeerAuthentication", "Telemetry")
+	mayChangeNothing := sets.New("DestinationRule", "Gateway")
 	mayChangeOthers := sets.New("DestinationRule", "Gateway", "AuthorizationPolicy", "PeerAuthentication")
 	agreed := sets.New[string]()
 	for seed := range meshtest.Seeds(4, 40) {
@@ -56,7 +64,7 @@ func TestScopeOfResourceEqualsItsDeletion(t *testing.T) {
 			var report result.HostReport
 			decodeReport(t, &report, "scope", name, "-f", mesh)
 			receivers := receiversOf(&report)
-			changed, isComparable := changedByDeleting(t, mesh, name)
+			changed, isComparable := changedProxies(t, "--base", mesh, "--delete", name)
 			if !isComparable {
 				continue
 			}
@@ -64,6 +72,9 @@ func TestScopeOfResourceEqualsItsDeletion(t *testing.T) {
 				agreed.Insert(kind)
 			}
 			onlyScope, onlyDiff := sets.List(receivers.Difference(changed)), sets.List(changed.Difference(receivers))
+			if len(onlyScope) > 0 { // the resource can repeat what applies without it
+				onlyScope = slices.DeleteFunc(onlyScope, changedByEditing(t, mesh, text, match).Has)
+			}
 			isExplained := report.Deletion != "" &&
 				(len(onlyScope) == 0 || mayChangeNothing.Has(kind)) && (len(onlyDiff) == 0 || mayChangeOthers.Has(kind))
 			if !receivers.Equal(changed) && !isExplained {
@@ -86,11 +97,39 @@ func receiversOf(report *result.HostReport) sets.Set[string] {
 	return proxies
 }
 
-// changedByDeleting is not comparable with scope if diff might describe another order of competing resources.
-func changedByDeleting(t *testing.T, mesh, resource string) (proxies sets.Set[string], isComparable bool) {
+// otherSettings has, for the kinds that can repeat a default, fields of the spec of which at least one differs from any resource's.
+var otherSettings = map[string][]string{
+	"Sidecar":            {"outboundTrafficPolicy: {mode: REGISTRY_ONLY}", "outboundTrafficPolicy: {mode: ALLOW_ANY}"},
+	"PeerAuthentication": {"mtls: {mode: STRICT}", "mtls: {mode: DISABLE}"},
+	"Telemetry":          {"accessLogging: [{providers: [{name: envoy}]}]", "accessLogging: [{providers: [{name: envoy}], disabled: true}]"},
+}
+
+// changedByEditing returns the proxies that depend on the settings of a match of istioResource.
+func changedByEditing(t *testing.T, mesh, text string, match []string) sets.Set[string] {
+	t.Helper()
+	proxies := sets.New[string]()
+	documents := strings.Split(text, "---\n")
+	document := documents[slices.IndexFunc(documents, func(document string) bool {
+		return slices.Equal(istioResource.FindStringSubmatch(document), match)
+	})]
+	for _, field := range otherSettings[match[1]] {
+		var object, setting map[string]any
+		if err := errors.Join(yaml.Unmarshal([]byte(document), &object), yaml.Unmarshal([]byte(field), &setting)); err != nil {
+			t.Fatal(err)
+		}
+		maps.Copy(object["spec"].(map[string]any), setting)
+		edited, _ := yaml.Marshal(object)
+		changed, _ := changedProxies(t, "--base", mesh, "-f", manifestFile(t, string(edited)))
+		proxies = proxies.Union(changed)
+	}
+	return proxies
+}
+
+// changedProxies is not comparable with scope if diff might describe another order of competing resources.
+func changedProxies(t *testing.T, args ...string) (proxies sets.Set[string], isComparable bool) {
 	t.Helper()
 	var d result.Diff
-	decodeReport(t, &d, "diff", "--base", mesh, "--delete", resource)
+	decodeReport(t, &d, append([]string{"diff"}, args...)...)
 	proxies = sets.New[string]()
 	add := func(namespace string, names []string, isIdle bool) {
 		for i := 0; i < len(names) && !isIdle; i++ {
@@ -104,4 +143,23 @@ func changedByDeleting(t *testing.T, mesh, resource string) (proxies sets.Set[st
 		add(gone.Namespace, gone.Proxies, gone.Idle)
 	}
 	return proxies, !slices.ContainsFunc(d.Gaps, func(g result.Gap) bool { return g.Code == "unknown-age" })
+}
+
+// getMatchedEnvoyFilters in Istio's pilot/pkg/model/push_context.go reads targetRefs from 1.27.0.
+func TestEnvoyFilterTargetsNeedIstio127(t *testing.T) {
+	gateway := func(name string) string {
+		return "---\n{apiVersion: gateway.networking.k8s.io/v1, kind: Gateway, metadata: {name: " + name + ", namespace: shop}, " +
+			"spec: {gatewayClassName: istio, listeners: [{name: http, port: 80, protocol: HTTP}]}}\n"
+	}
+	mesh := manifestFile(t, meshtest.Namespaces("shop", "other")+appWithService("shop/web")+appWithService("other/web")+
+		gateway("a")+gateway("b")+meshtest.Object("EnvoyFilter", "shop/timeout",
+		"targetRefs: [{group: gateway.networking.k8s.io, kind: Gateway, name: a}]",
+		"configPatches: [{applyTo: CLUSTER, patch: {operation: MERGE, value: {connect_timeout: 3s}}}]"))
+	for version, want := range map[string]int{"1.24.6": 3, "1.26.8": 3, "1.27.0": 1} {
+		var report result.HostReport
+		decodeReport(t, &report, "scope", "envoyfilter/shop/timeout", "-f", mesh, "--istio-version", version)
+		if got := receiversOf(&report); got.Len() != want {
+			t.Errorf("%s: %v, want %d proxies", version, sets.List(got), want)
+		}
+	}
 }

@@ -37,11 +37,14 @@ type objectExplainer struct {
 
 	hosts   map[string]*explainer
 	readers map[string]*hostxds.Reader
+
+	outboundRemovals map[outboundKey]bool // see hasMatchingRemoval
 }
 
 func (r *Reporter) newObjectExplainer(view *mesh.View, object *snapshot.Meta, shares *shareReader) *objectExplainer {
 	x := &objectExplainer{
 		Reporter: r, view: view, object: object, shares: shares, hosts: map[string]*explainer{}, readers: map[string]*hostxds.Reader{},
+		outboundRemovals: map[outboundKey]bool{},
 	}
 	x.spec = view.Home.Snapshot.SpecOf(object.Key())
 	x.unread = r.unattached(view, object)
@@ -171,12 +174,13 @@ func takesPrecedence(winner result.Ref) *result.Cause {
 }
 
 func (x *objectExplainer) whyNotSelected(p *mesh.Proxy, policy scope.Policy) *result.Cause {
+	ignoresTargets := x.object.Kind == "EnvoyFilter" && !x.view.Behaviours.EnvoyFilterTargetRefs
 	switch elsewhere := x.whyOtherNamespace(p); {
 	case p.Kind == mesh.ZtunnelProxy:
 		return &result.Cause{Text: "ztunnel does not enforce this resource"}
 	case x.follower.Sender(x.view).Scoper().Applies(policy, x.object.Namespace, p):
 		return nil
-	case len(scope.TargetRefs(policy)) > 0:
+	case len(scope.TargetRefs(policy)) > 0 && !ignoresTargets:
 		return &result.Cause{Field: "spec.targetRefs", Text: "its targetRefs name neither the proxy's Gateway nor a service that uses it"}
 	case elsewhere != nil:
 		return elsewhere

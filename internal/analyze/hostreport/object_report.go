@@ -5,12 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	networking "istio.io/api/networking/v1alpha3"
 	security "istio.io/api/security/v1beta1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
-	"github.com/mesh-audit/mesh-audit/internal/model/patchcontext"
 	"github.com/mesh-audit/mesh-audit/internal/predict/scope"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
@@ -68,8 +66,8 @@ func (x *objectExplainer) rowOf(p *mesh.Proxy, group *result.Group) result.HostG
 	case row.Knows:
 	case p.Kind == mesh.ZtunnelProxy && x.setsAmbientMTLS():
 		row.Knows, row.Because = true, result.Cause{Text: "it sets the mTLS mode of pods in ambient mode"}
-	case x.removesFrom(p):
-		row.Knows, row.Because = true, result.Cause{Text: "it selects the proxy, and has a patch that removes configuration"}
+	case x.hasMatchingRemoval(p):
+		row.Knows, row.Because = true, result.Cause{Text: "one of its patches removes a part of the proxy's configuration"}
 	default:
 		row.Because, row.Knows = x.whyMerged(p, group)
 		if !row.Knows {
@@ -114,18 +112,6 @@ func (x *objectExplainer) setsAmbientMTLS() bool {
 	})
 }
 
-// removesFrom reports an EnvoyFilter that selects a proxy and has a REMOVE patch for its kind. No xDS resource names such a patch.
-func (x *objectExplainer) removesFrom(p *mesh.Proxy) bool {
-	filter, isFilter := x.spec.(*networking.EnvoyFilter)
-	if !isFilter || x.unread != nil || x.whyNotSelected(p, scope.EnvoyFilterPolicy{EnvoyFilter: filter}) != nil {
-		return false
-	}
-	return slices.ContainsFunc(filter.GetConfigPatches(), func(patch *networking.EnvoyFilter_EnvoyConfigObjectPatch) bool {
-		removes := patch.GetPatch().GetOperation() == networking.EnvoyFilter_Patch_REMOVE
-		return removes && patchcontext.Selects(patch.GetMatch().GetContext(), p.Kind)
-	})
-}
-
 // isNamedByWorkloadRecords reports a policy with a selector in ambient mode. Sidecars and gateways can receive those records too.
 func (x *objectExplainer) isNamedByWorkloadRecords() bool {
 	policy, isPolicy := x.spec.(*security.AuthorizationPolicy)
@@ -153,7 +139,7 @@ func (x *objectExplainer) deletionNote(p *mesh.Proxy, row *result.HostGroup) str
 	case kind == "Gateway" && len(x.causes.BoundGateways(p)) > 1:
 		return "a proxy stays the same if another Gateway has an equivalent server"
 	case kind == "Telemetry", kind == "EnvoyFilter":
-		return "a proxy stays the same if the resource sets only what the proxy already has, or removes only what it lacks"
+		return "a proxy stays the same if the resource sets only what the proxy already has"
 	}
 	return ""
 }

@@ -138,7 +138,9 @@ func (p *Pass) policiesWithoutWaypoint(view *mesh.View) {
 		check(&policy.Meta, policy.Spec, true)
 	}
 	for _, filter := range view.EnvoyFilters {
-		check(&filter.Meta, scope.EnvoyFilterPolicy{EnvoyFilter: filter.Spec}, true)
+		if view.Behaviours.EnvoyFilterTargetRefs || len(filter.Spec.GetTargetRefs()) == 0 {
+			check(&filter.Meta, scope.EnvoyFilterPolicy{EnvoyFilter: filter.Spec}, true)
+		}
 	}
 }
 

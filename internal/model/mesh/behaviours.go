@@ -37,6 +37,7 @@ type Behaviours struct {
 	RouterScopes                 bool // SC-4, TRAP-3: routers are never given the default scope of a sidecar
 	GatewayExtras                bool // CDS-11, CDS-13: a filtered router without a Gateway keeps the extras; "ns/host" of a provider is scoped; EnvoyFilters' references count
 	StableGatewayExtras          bool // CDS-13: incremental pushes keep the clusters that EnvoyFilters refer to (istio/istio#62067)
+	EnvoyFilterTargetRefs        bool // CDS-16: an EnvoyFilter's targetRefs are read; before, only its namespace and workloadSelector
 	HeadlessListenerFlag         bool // HL-5: PILOT_ENABLE_HEADLESS_FILTER_CHAIN_LISTENER exists
 	SDSProvider                  bool // CDS-13: an sds provider's service is kept
 	RetiredTracers               bool // CDS-13: the service of a lightstep or opencensus provider is no longer kept
@@ -285,7 +286,7 @@ var behaviours = []behaviour{
 	{"WP-12", releases{{1, 30, 3, ""}}, func(b *Behaviours) { b.HBONE.OutboundDefaultRoute = true }},
 	{"WP-12", minor(31), func(b *Behaviours) { b.HBONE.DefaultRouteHash = true }},
 	{"WP-13", minor(25), func(b *Behaviours) { b.HBONE.GatewayClassPolicies = true }},
-	{"WP-13", minor(27), func(b *Behaviours) { b.HBONE.EnvoyFilterTargetRefs = true }},
+	{"CDS-16", minor(27), func(b *Behaviours) { b.EnvoyFilterTargetRefs = true }},
 	{"WP-13", minor(29), func(b *Behaviours) { b.HBONE.PeerTraceTags = true }},
 	{"WP-13", releases{{1, 30, 3, ""}}, func(b *Behaviours) { b.HBONE.ServiceTelemetry = true }},
 	{"WP-13", releases{{1, 30, 8, ""}, {1, 31, 4, ""}}, func(b *Behaviours) { b.HBONE.OwnTelemetry = true }},

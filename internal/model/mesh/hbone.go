@@ -34,7 +34,6 @@ type HBONEBehaviors struct {
 	SkipUnaddressed         bool // WP-11: a service without an address in the waypoint's IP family has no matcher; before, an invalid one
 	ServiceExtensions       bool // WP-13: ECDS serves the WasmPlugins in the namespaces of a waypoint's services
 	GatewayClassPolicies    bool // WP-13: targetRefs can name the GatewayClass
-	EnvoyFilterTargetRefs   bool // WP-13: EnvoyFilters attach by targetRefs, not by workloadSelector
 	PeerTraceTags           bool // WP-13: spans describe the source and destination workloads
 	ServiceTelemetry        bool // WP-13: the Telemetry resources of a service's namespace apply
 

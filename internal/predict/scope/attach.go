@@ -66,7 +66,7 @@ func AttachesForService(policy Policy, namespace string, p *mesh.Proxy, svc *mes
 	gateway, isGatewayAPI := p.Labels.Lookup(GatewayNameLabel)
 	waypoint := isGatewayAPI && p.Kind == mesh.WaypointProxy
 	refs := TargetRefs(policy)
-	if _, patches := policy.(EnvoyFilterPolicy); patches && waypoint && !p.View.Behaviours.HBONE.EnvoyFilterTargetRefs {
+	if _, patches := policy.(EnvoyFilterPolicy); patches && !p.View.Behaviours.EnvoyFilterTargetRefs {
 		waypoint, refs = false, nil
 	}
 	if len(refs) == 0 {
