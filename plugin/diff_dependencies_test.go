@@ -177,6 +177,15 @@ func TestChangedLinkIsNoDependency(t *testing.T) {
 	}
 	checkDependencies(t, map[string]dependencyCase{
 		"CDN": change("CDN_URL", passes), "support": change("SUPPORT_URL", passes),
+		"camel case": change("companyLogoUrl", passes), "with a suffix": change("HELP_CENTER_BASE_URL", passes),
+		"bundled": change("VITE_API_URL", passes), "part of a word": change("WHATSAPP_URL", breaks),
+		"invitations": change("INVITE_URL", breaks),
+		"help desk":   change("HELPDESK_API_URL", breaks), "not at the end": change("SUPPORT_API_URL", breaks),
+		"not HTTP": {
+			closedShop + entryFor("a.example.net", "5432"),
+			appWithEnv("shop/web", "SUPPORT_URL=postgres://a.example.net/x"),
+			appWithEnv("shop/web", "SUPPORT_URL=postgres://b.example.net/x"), breaks,
+		},
 		"API": change("BUCKET_URL", breaks), "issuer": change("OIDC_ISSUER", breaks),
 		"a Service with a link's name": {
 			closedShop + appWithService("shop/support") + appWithService("shop/tickets") +

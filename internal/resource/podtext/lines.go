@@ -104,7 +104,9 @@ func (s *blockStack) push(number, indent int) {
 	}
 }
 
-func namesLinks(key string) bool { return strings.Contains(key, "links") || roleOf(key) == linkValue }
+func namesLinks(key string) bool {
+	return strings.Contains(key, "links") || namesLink(strings.Trim(key, "[]"))
+}
 
 // cutKey splits "key: value", "key = value" and "key value". The key is empty for an option or a lone bracket.
 func cutKey(content string) (key, value string) {
