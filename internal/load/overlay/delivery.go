@@ -76,7 +76,7 @@ func isRoute(k snapshot.Key) bool {
 
 // deliver adds the workloads and Services that the controllers create or update to the files. Completion adds Flagger's routes.
 func (l *laying) deliver() {
-	minimum := autoscaled(l.files.Objects)
+	scaled := l.scaling()
 	for _, d := range deliveriesIn(l.files) {
 		for _, o := range d.generate() {
 			key := keyOf(o)
@@ -84,7 +84,7 @@ func (l *laying) deliver() {
 			switch {
 			case isRoute(key):
 			case isSet:
-				l.autoscale(keyOf(d.Object), set, minimum)
+				l.autoscale(keyOf(d.Object), set, scaled)
 				l.rollOut(d, set, o.Provenance)
 			case l.given[key]:
 				l.takeOverService(o)
@@ -95,14 +95,15 @@ func (l *laying) deliver() {
 	}
 }
 
-// autoscale raises a Rollout's generated ReplicaSet to the minimum of its HPA. A Rollout without replicas keeps its current pods.
-func (l *laying) autoscale(rollout snapshot.Key, generated *appsv1.ReplicaSet, minimum map[snapshot.Key]int) {
+// autoscale applies a Rollout's autoscaler to its generated ReplicaSet. A Rollout without replicas keeps its current pods.
+func (l *laying) autoscale(rollout snapshot.Key, generated *appsv1.ReplicaSet, scaled scaling) {
 	replicas := len(l.activePods(withoutGroup(rollout)))
 	if sets := l.activeReplicaSets(rollout); len(sets) > 0 {
 		replicas = sets[0].Replicas
 	}
-	if least := int32(minimum[withoutGroup(rollout)]); least > ptr.Deref(generated.Spec.Replicas, int32(replicas)) {
-		generated.Spec.Replicas = &least
+	written := generated.Spec.Replicas
+	if count := int32(scaled.podCount(withoutGroup(rollout), written, replicas)); count != ptr.Deref(written, int32(replicas)) {
+		generated.Spec.Replicas = &count
 	}
 }
 

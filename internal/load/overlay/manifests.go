@@ -33,6 +33,7 @@ func Merge(below *load.Result, mesh *snapshot.Snapshot, files *load.Result, o Op
 	}
 	rest := l.withoutReinstalled(*below)
 	own := copyObjects(files.Objects)
+	l.keepAutoscaledPods(below.Objects, own)
 	l.inheritFromManifests(own)
 
 	isDropped := func(key snapshot.Key) bool { return dropped.Has(key) || l.gone[key] || l.goneNamespaces[key.Namespace] }

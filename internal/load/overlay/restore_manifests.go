@@ -34,7 +34,7 @@ func Manifests(s *snapshot.Snapshot) *load.Result {
 	return files
 }
 
-// restoreManifest returns nil for what completion adds to any manifests.
+// restoreManifest returns nil for what completion adds to any manifests, and for a kind whose spec the snapshot lacks.
 func restoreManifest(s *snapshot.Snapshot, m *snapshot.Meta) runtime.Object {
 	obj, key := load.NewObject(m.Kind), m.Key()
 	if obj == nil {
@@ -64,10 +64,12 @@ func restoreManifest(s *snapshot.Snapshot, m *snapshot.Meta) runtime.Object {
 		}
 	case m.Kind == "Namespace":
 		return restoreNamespace(s, m)
-	case s.SpecOf(key) != nil:
-		fields.FieldByName("Spec").Set(reflect.ValueOf(s.SpecOf(key)).Elem())
 	default:
-		return nil
+		spec, stored := fields.FieldByName("Spec"), reflect.ValueOf(s.SpecOf(key))
+		if !spec.IsValid() || !stored.IsValid() || spec.Addr().Type() != stored.Type() { // a quota is stored as a LimitRange
+			return nil
+		}
+		spec.Set(stored.Elem())
 	}
 	return obj
 }

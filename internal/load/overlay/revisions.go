@@ -29,8 +29,9 @@ type Revisions struct {
 
 	restarted map[snapshot.Key]bool // the workloads whose restartedAt annotation differs
 
-	// The replica counts that the base specifies in its workloads and in its autoscalers.
-	replicas, minReplicas map[snapshot.Key]int
+	// The replica counts and the autoscalers of the base.
+	replicas    map[snapshot.Key]*int32
+	autoscalers autoscalers
 }
 
 // CompareRevisions returns the Options.Revisions for applying either base or head. Call it before Apply modifies them.
@@ -46,7 +47,7 @@ func CompareRevisions(base, head *load.Result, overrides snapshot.Overrides) *Re
 	r.headTemplates = Written(head)
 	r.restarted = restartedWorkloads(base, head)
 	r.replicas = writtenReplicas(base)
-	r.minReplicas = autoscaled(base.Objects)
+	r.autoscalers = autoscalersIn(base.Objects)
 	r.markRepeatedJobs(Written(base))
 	after := generatedBy(head, overrides)
 	for key, old := range generatedBy(base, overrides) {
@@ -75,11 +76,11 @@ func restartedWorkloads(base, head *load.Result) map[snapshot.Key]bool {
 	return restarted
 }
 
-func writtenReplicas(files *load.Result) map[snapshot.Key]int {
-	counts := map[snapshot.Key]int{}
+func writtenReplicas(files *load.Result) map[snapshot.Key]*int32 {
+	counts := map[snapshot.Key]*int32{}
 	for _, o := range files.Objects {
 		if _, replicas := templateOf(o); replicas != nil && *replicas != nil {
-			counts[keyOf(o)] = int(**replicas)
+			counts[keyOf(o)] = new(**replicas)
 		}
 	}
 	return counts
@@ -87,19 +88,14 @@ func writtenReplicas(files *load.Result) map[snapshot.Key]int {
 
 // baseReplicas returns the number of pods that the base revision gives a workload with some running pods.
 func (r *Revisions) baseReplicas(workload snapshot.Key, running int) int {
-	count, isWritten := r.replicas[workload]
-	if !isWritten {
-		count = running
-	}
-	return max(count, r.minReplicas[workload])
+	return scaling{after: r.autoscalers}.podCount(workload, r.replicas[workload], running)
 }
 
 // markRepeatedJobs finds the Jobs that a deployment creates again: hooks, and those with another template.
 func (r *Revisions) markRepeatedJobs(before map[snapshot.Key]int64) {
 	for _, o := range r.head.Objects {
 		if job, ok := o.Obj.(*batchv1.Job); ok {
-			isHook := job.Annotations["helm.sh/hook"]+job.Annotations["argocd.argoproj.io/hook"] != ""
-			r.edited[keyOf(o)] = isHook || before[keyOf(o)] != snapshot.WrittenIn(&job.Spec.Template)
+			r.edited[keyOf(o)] = snapshot.IsHook(job.Annotations) || before[keyOf(o)] != snapshot.WrittenIn(&job.Spec.Template)
 		}
 	}
 }

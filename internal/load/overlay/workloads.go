@@ -9,12 +9,9 @@ import (
 
 	admissionv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
-	autoscalingv1 "k8s.io/api/autoscaling/v1"
-	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/ptr"
 
 	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/model/injection"
@@ -26,7 +23,7 @@ import (
 // is the one of base its pods do, as far as the number of replicas goes; where
 // it changed all are predicted anew, with the addresses of those that go.
 func (l *laying) workloads() {
-	minimum := autoscaled(l.files.Objects)
+	scaled := l.scaling()
 	for _, o := range l.files.Objects {
 		template, replicas := templateOf(o)
 		switch obj := o.Obj.(type) {
@@ -36,14 +33,14 @@ func (l *laying) workloads() {
 			l.applyPod(obj)
 		case metav1.Object:
 			if template != nil && metav1.GetControllerOfNoCopy(obj) == nil {
-				l.applyWorkload(o, template, replicas, minimum[keyOf(o)])
+				l.applyWorkload(o, template, replicas, scaled)
 			}
 		}
 	}
 }
 
 // applyWorkload sets replicas, which is nil for a DaemonSet, to the number of pods that the workload will have.
-func (l *laying) applyWorkload(o load.Object, template *corev1.PodTemplateSpec, replicas **int32, minimum int) {
+func (l *laying) applyWorkload(o load.Object, template *corev1.PodTemplateSpec, replicas **int32, scaled scaling) {
 	k := keyOf(o)
 	before, newPods := l.workload(k), podLabels{k.Namespace, template.Labels}
 	if before != nil && before.Template != nil && before.Template.ServiceAccount != "" { // the API server fills in both fields
@@ -65,7 +62,7 @@ func (l *laying) applyWorkload(o load.Object, template *corev1.PodTemplateSpec, 
 	}
 	if replicas != nil {
 		l.open[k] = *replicas == nil
-		want = max(int(ptr.Deref(*replicas, int32(want))), minimum)
+		want = scaled.podCount(scaleTargetOf(o), *replicas, want)
 		*replicas = new(int32(want))
 	}
 	switch {
@@ -212,20 +209,6 @@ func templateOf(o load.Object) (*corev1.PodTemplateSpec, **int32) {
 		return &w.Spec.Template, &w.Spec.Parallelism
 	}
 	return nil, nil
-}
-
-// autoscaled tells how many pods the files' autoscalers want at least.
-func autoscaled(objects []load.Object) map[snapshot.Key]int {
-	out := map[snapshot.Key]int{}
-	for _, o := range objects {
-		switch h := o.Obj.(type) {
-		case *autoscalingv2.HorizontalPodAutoscaler:
-			out[snapshot.Key{Kind: h.Spec.ScaleTargetRef.Kind, Namespace: h.Namespace, Name: h.Spec.ScaleTargetRef.Name}] = int(ptr.Deref(h.Spec.MinReplicas, 1))
-		case *autoscalingv1.HorizontalPodAutoscaler:
-			out[snapshot.Key{Kind: h.Spec.ScaleTargetRef.Kind, Namespace: h.Namespace, Name: h.Spec.ScaleTargetRef.Name}] = int(ptr.Deref(h.Spec.MinReplicas, 1))
-		}
-	}
-	return out
 }
 
 func sameTemplate(a, b *snapshot.Pod) bool {

@@ -103,6 +103,18 @@ func (b *Builder) addScaling(obj runtime.Object, src result.Source) bool {
 	return true
 }
 
+// ScalerOf returns the row of an autoscaler, or nil for any other object.
+func ScalerOf(obj runtime.Object) *Scaler {
+	if kind := obj.GetObjectKind().GroupVersionKind().Kind; kind != "HorizontalPodAutoscaler" && kind != "ScaledObject" {
+		return nil
+	}
+	b := NewBuilder()
+	if !b.addScaling(obj, result.Source{}) || len(b.snap.Scalers) == 0 {
+		return nil
+	}
+	return &b.snap.Scalers[0]
+}
+
 // defaultCPU is what the API server has an autoscaler without metrics go by
 // (k8s.io/kubernetes pkg/apis/autoscaling/v2/defaults.go).
 const defaultCPU = "80%"

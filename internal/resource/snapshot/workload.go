@@ -44,6 +44,11 @@ func (w *Workload) isScaledToZeroByOwner() bool {
 	return hasOperator && w.Replicas == 0 && w.Written == 0 && (w.Kind == "Deployment" || w.Kind == "StatefulSet")
 }
 
+// IsHook reports whether the annotations of a manifest make it a hook of Helm or Argo CD.
+func IsHook(annotations map[string]string) bool {
+	return annotations["helm.sh/hook"] != "" || annotations["argocd.argoproj.io/hook"] != ""
+}
+
 // TemplateOf is the Template of a Workload that is made from t.
 func TemplateOf(t *corev1.PodTemplateSpec) *Pod {
 	pod := NewBuilder().podOf(&t.ObjectMeta, &t.Spec, result.Source{})
