@@ -12,7 +12,7 @@ const maxServicesForCosts = 500
 
 // addFixCosts records what each fix breaks. A comparison takes as long as a diff, so a large mesh gets none.
 func (p *Pass) addFixCosts(report *result.Lint, o *Options) error {
-	hasFix := func(f result.Finding) bool { return len(f.Fix) > 0 }
+	hasFix := func(f result.Finding) bool { return len(f.Fix) > 0 && f.Rule != injectionByAnnotation.ID } // its fix changes no proxy
 	if o.FixCost == nil || !slices.ContainsFunc(report.Findings, hasFix) {
 		return nil
 	}
@@ -22,6 +22,9 @@ func (p *Pass) addFixCosts(report *result.Lint, o *Options) error {
 	}
 	costs := map[result.Fix]*result.Cost{} // findings can share a fix
 	for i := range report.Findings {
+		if !hasFix(report.Findings[i]) {
+			continue
+		}
 		for j, fix := range report.Findings[i].Fix {
 			if costs[fix] == nil {
 				fixed, err := edit.Apply(p.input(), &fix)

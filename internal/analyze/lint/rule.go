@@ -111,6 +111,7 @@ var Rules = []*Rule{
 	exportToIgnoredByZtunnel,
 	policyCopyDiffers,
 	policyFieldMisplaced,
+	injectionByAnnotation,
 	configInWrongCluster,
 	tcpEntryTakesPort,
 	listenerConflict,

@@ -4,9 +4,12 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
+	"github.com/mesh-audit/mesh-audit/internal/model/injection"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // injectorConfigMap is followed by the revision, if there is one.
@@ -29,4 +32,11 @@ func injectsOnlyOnRequest(inputs ...*load.Result) bool {
 		}
 	}
 	return disabled > 0 && disabled == injectors
+}
+
+// markOptInInjector records the policy where lint needs it, because a snapshot lacks the injector's configuration.
+func (c *completer) markOptInInjector(pod *corev1.Pod) {
+	if c.mesh.injectOnRequest && injection.OnlyAnnotation(pod.Labels, pod.Annotations) != "" {
+		metav1.SetMetaDataAnnotation(&pod.ObjectMeta, snapshot.OptInInjectorAnnotation, "true")
+	}
 }

@@ -229,6 +229,7 @@ func (c *completer) start(pod *corev1.Pod, ips *allocator) {
 	if revision, ok := c.injects(pod.Namespace, template); ok && !hasProxy(pod) {
 		c.inject(pod, pod.Name, revision)
 	}
+	c.markOptInInjector(pod)
 	c.enroll(pod)
 }
 
@@ -328,6 +329,7 @@ func (c *completer) makePod(t *template, i int) *corev1.Pod {
 	if revision, ok := c.injects(t.meta.Namespace, t.pod); ok && !t.istiod {
 		c.inject(pod, t.meta.Name, revision)
 	}
+	c.markOptInInjector(pod)
 	for i := range pod.Spec.Containers { // a gateway of unknown version runs the version of its istiod
 		if k := &pod.Spec.Containers[i]; k.Name == proxyContainer && k.Image == "auto" && len(k.Args) > 0 {
 			k.Image = "docker.io/istio/proxyv2:" + c.mesh.versionOf(pod.Labels[labelRevision])

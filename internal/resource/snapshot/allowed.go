@@ -20,7 +20,7 @@ import (
 // keepAnnotation keeps what Istio and the model read of an object's annotations.
 func keepAnnotation(key string) bool {
 	switch key {
-	case SailIstioAnnotation, IstioctlAnnotation:
+	case SailIstioAnnotation, IstioctlAnnotation, OptInInjectorAnnotation:
 		return true
 	case SidecarCNIAnnotation, KeepImportsAnnotation, "ingressclass.kubernetes.io/is-default-class":
 		return true

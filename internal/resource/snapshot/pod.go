@@ -30,6 +30,9 @@ func (p *Pod) InjectedPort(name string) int {
 	return 0
 }
 
+// OptInInjectorAnnotation marks a synthesized pod that has only the injection annotation, if the injector's policy is "disabled".
+const OptInInjectorAnnotation = "mesh-audit/opt-in-injector"
+
 // AssumedAnnotation marks, with the value "true", an object that completion made.
 // The value "status" marks a Pod manifest that only received a status.
 const AssumedAnnotation = result.AssumedAnnotation
