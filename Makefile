@@ -82,8 +82,8 @@ cover: ## Print each package's statement coverage by all tests, including the sc
 	$(GO) tool cover -func bin/cover.out | tail -n 1
 
 .PHONY: test-shortcuts
-test-shortcuts: ## Run the scripts with edits.NoShortcuts, which must not change their output
-	GOGC=400 MESH_AUDIT_TEST_NO_SHORTCUTS=1 $(GO) test -vet=off -timeout 30m -run '^TestScripts$$' ./plugin
+test-shortcuts: ## Run the scripts and the tests of hooks with edits.NoShortcuts, which must not change their output
+	GOGC=400 MESH_AUDIT_TEST_NO_SHORTCUTS=1 $(GO) test -vet=off -timeout 30m -run '^TestScripts$$|EarlyJob|Hook' ./plugin
 
 # The race detector slows tests down about tenfold, so it skips the long property tests and most command tests.
 RACE       := CGO_ENABLED=1 $(GO) test -race -vet=off -short -timeout 30m

@@ -21,12 +21,16 @@ func earlyJob(name, events, container string) string {
 // Helm waits for the Jobs of pre-install hooks before it creates any ordinary resource (pkg/action/install.go).
 func TestEarlyJobOfANewRelease(t *testing.T) {
 	const schemas = "SCHEMA_URL=https://schemas.example.org"
-	entry, app := entryFor("schemas.example.org", "443"), appWithEnv("shop/pay", schemas)
+	const cache = "CACHE_URL=http://cache"
+	entry, app := entryFor("schemas.example.org", "443"), appWithEnv("shop/pay", cache)+appWithService("shop/cache")
 	added := func(base repository, manifests string) repository { return base.with(chartWith("{}", app+manifests)) }
 	job, base := earlyJob("migrate", "pre-install", envOf(schemas)), closedRepository
 	expectPullRequest(t, "its only address", breaks, base, added(base, job+entry))
-	expectPullRequest(t, "another address works", passes, base,
+	expectPullRequest(t, "one of its own addresses", breaks, base,
 		added(base, earlyJob("migrate", "pre-install", envOf(schemas, "DB_URL=http://db"))+entry))
+	expectPullRequest(t, "only the application's address", passes, base, added(base, earlyJob("migrate", "pre-install", envOf(cache))))
+	expectPullRequest(t, "its own address works", passes, base,
+		added(base, earlyJob("migrate", "pre-install", envOf(cache, "DB_URL=http://db"))))
 	expectPullRequest(t, "only for upgrades", passes, base, added(base, earlyJob("migrate", "pre-upgrade", envOf(schemas))+entry))
 	expectPullRequest(t, "later Job", passes, base, added(base, earlyJob("migrate", "post-install", envOf(schemas))+entry))
 	prepared := base.with(repository{"entry.yaml": entry})
@@ -72,5 +76,24 @@ func TestEarlyJobSharesTheConfiguration(t *testing.T) {
 		}
 		expectPullRequest(t, name, passes, release(readers+lastingHook("DB_URL: 'http://db'")),
 			release(readers+lastingHook("DB_URL: 'http://db', CACHE_URL: 'http://cache'")+server))
+	}
+}
+
+// A Job without a sidecar cannot reach a STRICT server at any time, so this concerns the ordinary comparison.
+func TestHookWithoutSidecarSharesAVariable(t *testing.T) {
+	const url, wrongPort = "DB_URL=http://db", "DB_URL=http://db:81"
+	mesh := closedRepository.with(repository{"strict.yaml": meshtest.Object("PeerAuthentication", "shop/strict", "mtls: {mode: STRICT}")})
+	for _, events := range []string{"pre-upgrade", "post-upgrade"} {
+		release := func(ofApplication, ofJob string) repository {
+			job := strings.Replace(earlyJob("migrate", events, envOf(ofJob)), "app: migrate", "app: migrate, "+meshtest.NoSidecar, 1)
+			return mesh.with(chartWith("{}", appWithEnv("shop/pay", ofApplication)+job))
+		}
+		base := release("A=1", "A=1")
+		expectPullRequest(t, events+", both gain it", passes, base, release(url, url))
+		expectPullRequest(t, events+", only the Job", breaks, base, release("A=1", url))
+		output := expectPullRequest(t, events+", it fails for both", breaks, base, release(wrongPort, wrongPort))
+		if strings.Contains(output, "shop/migrate") {
+			t.Errorf("the report names the Job:\n%s", output)
+		}
 	}
 }

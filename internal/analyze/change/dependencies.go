@@ -90,7 +90,8 @@ func (c *classifier) checkAddress(client *reach.Client, r *dependency.Record, vi
 		}
 		found = slices.DeleteFunc(found, func(v *verdict) bool {
 			wasUnregistered := v.Before.Worst.Steps[0].Object.IsZero()
-			return c.isReported(v, hosts...) || wasUnregistered && c.isReported(v, traffic.Unregistered)
+			isBlocked := v.After.Worst.Outcome.Reason == dataplane.RegistryOnly // the host needs its own ServiceEntry
+			return c.isReported(v, hosts...) || wasUnregistered && !isBlocked && c.isReported(v, traffic.Unregistered)
 		})
 		for _, v := range found {
 			visit(v)

@@ -1,6 +1,11 @@
 package dependency
 
-import "k8s.io/apimachinery/pkg/util/sets"
+import (
+	"slices"
+	"sync"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+)
 
 // Inherited returns the addresses that a Job gains in a new setting, together with another application.
 // Charts often give every container the same variables, so such an address does not show that the Job uses it.
@@ -37,9 +42,31 @@ func Inherited(base, head *Index, isJob func(Client) bool) (inherited []Record) 
 	}
 	for _, r := range ofJobs {
 		isNewSetting := !replaced.Has(settingOf(r)) && !moved.Has(portOf(r))
-		if isNewSetting && ofOthers.Has(nameInNamespace(r)) {
+		if isNewSetting && ofOthers.Has(nameInNamespace(r)) && isNew(*r) {
 			inherited = append(inherited, *r)
 		}
 	}
 	return inherited
+}
+
+// Without returns an index that lacks some addresses. They can come from another version of the mesh.
+func (x *Index) Without(omitted []Record) *Index {
+	if len(omitted) == 0 {
+		return x
+	}
+	type use struct {
+		client        Client
+		name          string
+		port, setting int
+	}
+	useOf := func(r Record) use { return use{r.Client, r.Name, r.Port, r.use.setting} }
+	uses := sets.New[use]()
+	for _, r := range omitted {
+		uses.Insert(useOf(r))
+	}
+	other := x.WithTraffic(x.traffic)
+	other.addresses = sync.OnceValue(func() []Record {
+		return slices.DeleteFunc(slices.Clone(x.addresses()), func(r Record) bool { return uses.Has(useOf(r)) })
+	})
+	return other
 }

@@ -11,7 +11,10 @@ import (
 func NeedsReview(d *result.Diff) bool {
 	results := len(d.Calls) + len(d.Findings.New) + d.Summary.WithoutProxy + d.Summary.ToAmbient + d.Summary.Unknown
 	warns := slices.ContainsFunc(d.Warnings, func(w result.Warning) bool { return !w.Unchanged })
-	return d.Result != result.GatePassed || warns || results > 0 || d.LargeGrowth != nil || d.Order.Unsafe != "" || changesMoreThanPods(d)
+	// Such a gap blocks the check of access, even if the conditions omit that check.
+	mayOpenAccess := slices.ContainsFunc(d.Gaps, func(g result.Gap) bool { return g.Blocks != "" && g.Accepted == nil })
+	hasRisk := warns || mayOpenAccess || d.LargeGrowth != nil || d.Order.Unsafe != ""
+	return d.Result != result.GatePassed || hasRisk || results > 0 || changesMoreThanPods(d)
 }
 
 // changesMoreThanPods ignores the configuration that follows from replacing or scaling pods, as every new image does.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"path"
 	"slices"
-	"sync"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
@@ -19,9 +18,14 @@ import (
 // addEarlyFailures adds the requests of each early hook that fail because the release's ordinary resources are not applied yet.
 // The failures of other clients at that moment end with the deployment, so they do not count.
 func (o Options) addEarlyFailures(ctx context.Context, read *input.Pair, d *result.Diff) error {
+	if len(read.EarlyJobs) == 0 {
+		return nil
+	}
 	o.skipsLint = true
 	o.hidesOrder = true
-	addresses := sync.OnceValue(func() jobAddresses { return addressesOfJobs(read) })
+	if inherited := o.inheritedBy(read.Head); inherited != nil && read.HasSnapshots() { // the applications are not updated yet
+		o.inherited = inherited(dependency.New(mesh.New(read.Base.Snapshot), nil), dependency.New(mesh.New(read.Head.Snapshot), nil))
+	}
 	for _, job := range o.affectedEarlyJobs(read) {
 		phase, err := read.InHookPhase(ctx, render.HookPhase{Running: job.Pattern, Finished: read.HookJobs, IsEarly: true})
 		if err != nil {
@@ -33,10 +37,9 @@ func (o Options) addEarlyFailures(ctx context.Context, read *input.Pair, d *resu
 		} else if err != nil {
 			return err
 		}
-		failures := slices.DeleteFunc(slices.Clone(early.report.Calls), func(c result.CallChange) bool { return !failsForJob(&c, job.Pattern) })
-		for _, c := range failures {
+		for _, c := range early.report.Calls {
 			isKnown := slices.ContainsFunc(d.Calls, func(known result.CallChange) bool { return isSameFailure(&known, &c) })
-			if isKnown || c.Fate == result.CallUnreachable && addresses().mayBeUnused(job, c.Host, failures) {
+			if isKnown || !failsForJob(&c, job.Pattern) {
 				continue
 			}
 			adoptCall(d, early.report, c)
@@ -45,32 +48,6 @@ func (o Options) addEarlyFailures(ctx context.Context, read *input.Pair, d *resu
 		}
 	}
 	return nil
-}
-
-// jobAddresses are the addresses of the early Jobs. See dependency.Inherited.
-type jobAddresses struct{ all, inherited []dependency.Record }
-
-func addressesOfJobs(read *input.Pair) jobAddresses {
-	isJob := func(client dependency.Client) bool {
-		return slices.ContainsFunc(read.EarlyJobs, func(job render.EarlyJob) bool { return render.IsHookJob(job.Pattern, client.Name) })
-	}
-	base, head := dependency.New(mesh.New(read.Base.Snapshot), nil), dependency.New(mesh.New(read.Head.Snapshot), nil)
-	all := slices.DeleteFunc(head.NamedOrShared(), func(r dependency.Record) bool { return !isJob(r.Client) })
-	return jobAddresses{all, dependency.Inherited(base, head, isJob)}
-}
-
-// mayBeUnused reports whether a Job might have a new host only because its chart gives every container the same variables.
-// A release's first Job needs at least one of its addresses.
-func (a jobAddresses) mayBeUnused(job render.EarlyJob, host string, failures []result.CallChange) bool {
-	works := func(r dependency.Record) bool {
-		fails := slices.ContainsFunc(failures, func(c result.CallChange) bool { return c.Host == r.Host })
-		return !fails && render.IsHookJob(job.Pattern, r.Client.Name)
-	}
-	if job.IsFirst && !slices.ContainsFunc(a.all, works) {
-		return false
-	}
-	isAddress := func(r dependency.Record) bool { return r.Host == host && render.IsHookJob(job.Pattern, r.Client.Name) }
-	return job.IsNewRelease || slices.ContainsFunc(a.inherited, isAddress)
 }
 
 // failsForJob reports a failing request that a hook's Job is known to send.

@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 
@@ -23,19 +24,29 @@ import (
 // It derives each Job's mesh from the head, and inspects only the Job's own requests, which costs much less than a comparison.
 func (o Options) affectedEarlyJobs(read *input.Pair) []render.EarlyJob {
 	hasOneCluster := read.HasSnapshots() && len(read.Head.Snapshot.Remotes) == 0 // overlay.Take edits only one
-	if len(read.EarlyJobs) == 0 || !hasOneCluster || edits.NoShortcuts {
+	if !hasOneCluster || edits.NoShortcuts {
 		return read.EarlyJobs
 	}
 	base, head := overlay.AssumeReady(read.Base.Snapshot, read.Head.Snapshot)
 	d := deployment{base: o.endOf(base), head: o.endOf(head), declared: map[dependency.Client][]dependency.Record{}}
+	d.head.dependencies = d.head.dependencies.Without(o.inherited)
 	for _, need := range dependency.NewNeeds(d.base.dependencies, d.head.dependencies) {
 		for _, r := range need.Any {
 			d.declared[r.Client] = append(d.declared[r.Client], r)
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(read.EarlyJobs), func(job render.EarlyJob) bool {
-		return !slices.Contains(read.HookJobs, job.Pattern) && d.spares(job) // the head lacks the transient hooks of such a Job
+		seesTransientHooks := slices.Contains(read.HookJobs, job.Pattern) // the head lacks them
+		return job.IsNewRelease && !d.hasNeeds(job) || !seesTransientHooks && d.spares(job)
 	})
+}
+
+// hasNeeds reports whether a Job has an address of its own, or any other evidence of a request.
+// Skipping the others saves a comparison for each: with 40 new releases, 95% of the CPU time.
+func (d deployment) hasNeeds(job render.EarlyJob) bool {
+	isOfJob := func(c dependency.Client) bool { return render.IsHookJob(job.Pattern, c.Name) }
+	isEvidence := func(r dependency.Record) bool { return !r.Weak && isOfJob(r.Client) }
+	return slices.ContainsFunc(slices.Collect(maps.Keys(d.declared)), isOfJob) || slices.ContainsFunc(d.head.dependencies.All(), isEvidence)
 }
 
 // deployment has the meshes at both of its ends.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/load/input"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
@@ -49,4 +50,17 @@ func hasHookJob(m *input.Mesh, job string) bool {
 		w := inventory.WorkloadOf(&pod)
 		return (w.Kind == "Job" || w.Kind == "Pod") && render.IsHookJob(job, w.Name)
 	})
+}
+
+// inheritedBy returns change.Options.Inherited: an address that a hook's Job gains together with an application is not the Job's need.
+func (o Options) inheritedBy(head *input.Mesh) func(base, head *dependency.Index) []dependency.Record {
+	if len(head.Hooks()) == 0 {
+		return nil
+	}
+	isHook := func(c dependency.Client) bool {
+		return slices.ContainsFunc(head.Hooks(), func(k snapshot.Key) bool { return k.Namespace == c.Namespace && k.Name == c.Name })
+	}
+	return func(base, head *dependency.Index) []dependency.Record {
+		return append(dependency.Inherited(base, head, isHook), o.inherited...)
+	}
 }

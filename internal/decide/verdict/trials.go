@@ -103,6 +103,7 @@ func (o Options) runTrials(ctx context.Context, c comparison) error {
 	o.Conditions = gate.Listed(o.Conditions)
 	o.skipsLint = !gate.NeedsFindings(o.Conditions) // under an assumption, a finding proves no mistake
 	var gaps []result.Gap
+	risks := newTrialRisks(d)
 	passed := map[[2]string]bool{} // by the digests of a preview
 	if digests, ok := values.PreviewDefaults(ctx, d.Inputs); ok {
 		passed[digests] = !slices.ContainsFunc(d.Gaps, values.Resolves)
@@ -112,7 +113,7 @@ func (o Options) runTrials(ctx context.Context, c comparison) error {
 		if previewed && (passed[digests] || digests[0] == digests[1] && len(d.Groups) == 0) {
 			continue
 		}
-		outcome, blocking, err := o.runTrial(ctx, t, values, c.Pair)
+		outcome, blocking, err := o.runTrial(ctx, t, values, c.Pair, risks)
 		if err != nil {
 			return err
 		}
@@ -129,11 +130,14 @@ func (o Options) runTrials(ctx context.Context, c comparison) error {
 		gaps = []result.Gap{{Kind: result.Assumed, Text: passesWithValues}}
 	}
 	d.Gaps = append(d.Gaps, gaps...)
+	d.Warnings = append(d.Warnings, risks.warnings...)
 	return ctx.Err()
 }
 
 // runTrial returns the result of one trial, with a gap if it blocks the check. values is any of the trials WithValues.
-func (o Options) runTrial(ctx context.Context, t, values render.Trial, read *input.Pair) (result.GateResult, []result.Gap, error) {
+// It adds the warnings of a passing trial to risks.
+func (o Options) runTrial(ctx context.Context, t, values render.Trial, read *input.Pair, risks *trialRisks,
+) (result.GateResult, []result.Gap, error) {
 	c, err := o.under(ctx, t, read, o.widened().inEveryOrder)
 	d := c.report
 	if err != nil || d == nil || !effect.HasProxies(d) {
@@ -143,6 +147,7 @@ func (o Options) runTrial(ctx context.Context, t, values render.Trial, read *inp
 	decision := o.try(d, awaitsValues)
 	outcome := decision.Result
 	if outcome == result.GatePassed {
+		risks.add(t, o.Select.Namespace, d)
 		return outcome, nil, nil
 	}
 	gap := o.gapFor(t, describeTrial(decision))

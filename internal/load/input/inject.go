@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/complete"
@@ -73,6 +74,10 @@ func (o *Options) injection(versions ...[]*reading) (complete.Injection, error) 
 				out.Except = slices.Sorted(maps.Keys(declared))
 				notef("note: the change adds the input's first injection label, so these namespaces are assumed to have had no sidecars: %s. "+
 					"Use --inject to override.", strings.Join(out.Except, ", "))
+			} else if optedOut := complete.OptedOut(files...); len(optedOut) > 0 {
+				out.Except = sets.List(sets.New(out.Except...).Insert(optedOut...)) // removing such a label enables nothing
+				notef("note: no label in the input enables injection, so workloads are assumed to be in the mesh, except in these "+
+					"namespaces: %s. Use --inject to override.", strings.Join(out.Except, ", "))
 			} else if len(out.Except) > 0 {
 				notef("note: the input has no injection labels, so workloads are assumed to be in the mesh, except in these namespaces "+
 					"without Istio configuration: %s. Use --inject to override.", strings.Join(out.Except, ", "))

@@ -74,6 +74,7 @@ type Mesh struct {
 	tree    fs.FS              // the files' revision or work tree; nil: the disk, or no files
 	inject  complete.Injection // assumed for the manifests of a single mesh
 	images  map[string][]string
+	hooks   []snapshot.Key     // see Hooks
 	origin  *origin            // nil for a cluster, its snapshot or a report
 	asRead  *snapshot.Snapshot // Snapshot before sidecars were assumed; nil if none were requested
 

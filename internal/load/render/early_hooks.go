@@ -14,7 +14,6 @@ import (
 // EarlyJob is a hook's Job or Pod that runs before some ordinary resources that a change edits.
 type EarlyJob struct {
 	Pattern      string // see IsHookJob
-	IsFirst      bool   // the release had no such Job
 	IsNewRelease bool
 	// Pending has the resources of the release that differ from the head's while the Job runs.
 	Pending map[source.ID]PendingEdit
@@ -49,8 +48,7 @@ func (s *step) earlyJobs() (jobs []EarlyJob) {
 	}
 	for _, doc := range s.docs {
 		if s.isEarlyJob(doc) {
-			isFirst := !slices.ContainsFunc(s.Base.outputs[s.key()], s.isEarlyJob)
-			jobs = append(jobs, EarlyJob{Pattern: jobPattern(&doc), IsFirst: isFirst, IsNewRelease: !s.hadOutput()})
+			jobs = append(jobs, EarlyJob{Pattern: jobPattern(&doc), IsNewRelease: !s.hadOutput()})
 		}
 	}
 	if len(jobs) == 0 || s.isOnlyAdopted() {

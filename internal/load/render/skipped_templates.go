@@ -42,22 +42,27 @@ func (s *step) warnOfInvalidTemplates(names []string) {
 // unreferencedChart describes a chart that is not rendered because no release refers to it. A script might still install it.
 func (s *step) unreferencedChart() release.Release {
 	chart := s.entry.path
-	if len(templatesMatching(chart, mentionsTrafficAPI)) == 0 {
-		return release.Release{Digest: s.inputDigest(chart)}
-	}
+	hasRoutes := slices.ContainsFunc(s.docs, func(doc source.Document) bool { return mentionsTrafficAPI.Match(doc.Text) })
 	var inputs []any
 	_ = chart.Walk(func(file source.Path, isDir bool) bool { // an unreadable file counts as empty
+		if isDir || file.Base() == "Chart.yaml" || documentation.MatchString(file.Base()) {
+			return true
+		}
+		text, _ := file.ReadRaw(userfile.Config)
+		directories := strings.Split(file.Dir().From(chart), "/")
+		// A subchart, or a value such as extraObjects, can define routes too.
+		hasRoutes = hasRoutes || !slices.Contains(directories, "crds") && mentionsTrafficAPI.Match(text)
 		var values helm.Values
-		switch {
-		case isDir, file.Base() == "Chart.yaml", documentation.MatchString(file.Base()):
-		case !chart.Join("templates").Contains(file) && IsManifestName(file.Base()) && values.MergeFile(file) == nil:
+		if !slices.Contains(directories, "templates") && IsManifestName(file.Base()) && values.MergeFile(file) == nil {
 			inputs = append(inputs, effect.SignificantValues(values.Merged, false))
-		default:
-			text, _ := file.ReadRaw(userfile.Config)
+		} else {
 			inputs = append(inputs, source.Digest(text))
 		}
 		return true
 	})
+	if !hasRoutes {
+		return release.Release{Digest: s.inputDigest(chart)}
+	}
 	return release.Release{Digest: source.Digest(inputs...), OmitsRoutes: true}
 }
 

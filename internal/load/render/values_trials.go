@@ -42,6 +42,9 @@ func (c *Change) newValuesTrial(chart, file string) *Trial {
 	}}
 }
 
+// IsNewEnvironment reports whether the base of the trial lacks its charts.
+func (t valuesTrial) IsNewEnvironment() bool { return t.isNewEnvironment }
+
 // valuesTrials returns the ways in which the changed charts and values files might be deployed. It returns nil if there are too many.
 func valuesTrials(base, head *Summary) (trials []Trial) {
 	shared := valuesTrial{sides: [2]*Summary{base, head}, digests: map[string]string{}}

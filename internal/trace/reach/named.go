@@ -24,7 +24,7 @@ func (c *Comparison) NamedDestinations(client *Client, a podtext.Address) (list 
 	if before.Failure != "" || wasAssumed || c.isScaledDown(a.Host, after) {
 		return nil
 	}
-	for _, port := range portsOf(a, before.Registered) {
+	for _, port := range portsOf(a, before.Registered, after.Registered) {
 		d := c.namedDestination(a, port, &answers)
 		if c.isTried(d) || isUDP(d, before.Registered, after.Registered) || dataplane.IsAgentPort(port) {
 			continue
@@ -49,14 +49,16 @@ func (c *Comparison) isScaledDown(host string, after *dataplane.Answer) bool {
 	})
 }
 
-// portsOf returns the ports that the client of an address might use. The service can be nil.
-// A server-first protocol needs its default port even without a service, because another host's listener can make it hang.
-func portsOf(a podtext.Address, svc *mesh.Service) (numbers []int) {
+// portsOf returns the ports that the client of an address might use. Its services before and after the change can be nil.
+// Without an earlier service, the client uses a default port of its URL's scheme.
+func portsOf(a podtext.Address, svc, added *mesh.Service) (numbers []int) {
 	switch {
 	case a.Port != 0:
 		return []int{a.Port}
-	case svc == nil && dataplane.IsServerFirstScheme(a.URLScheme):
-		return []int{a.DefaultPort()}
+	case svc == nil && a.DefaultPort() != 0:
+		ports := a.PossiblePorts()
+		isDeclared := func(port int) bool { return added != nil && added.Port(port) != nil }
+		return []int{ports[max(slices.IndexFunc(ports, isDeclared), 0)]}
 	case svc == nil:
 		return nil
 	}
