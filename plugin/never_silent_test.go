@@ -142,7 +142,7 @@ func needsReview(t *testing.T, base string, input ...string) (isReviewed bool, o
 func TestPassingTrialKeepsItsWarnings(t *testing.T) {
 	apps := meshtest.Namespaces("shop") + appWithService("shop/web") + appWithService("shop/cart")
 	policy := "{{- if .Values.policy }}\n" + allowOnly("shop/cart", "cluster.local/ns/shop/sa/web") + "{{- end }}\n"
-	const opened = "With the Helm values in chart/values-prod.yaml: Access to cart.shop is opened."
+	const opened = "WARNING: with the Helm values in chart/values-prod.yaml, access to cart.shop is opened."
 	for name, c := range map[string]struct {
 		defaults, before, after string // the values, and the production values before and after the change
 		want                    string

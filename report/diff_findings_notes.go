@@ -126,6 +126,9 @@ func (v *diffView) warningNotes() (notes []*changeFinding) {
 			note = &changeFinding{kind: exposureNote, text: w.Message.Problem + ", at ", variants: []variant{{text: w.At}}}
 			note.places = []string{w.Source.File}
 			note.subjects = []string{w.At}
+		case w.Code == result.WarnInTrial:
+			note.label = ""
+			note.isAlert = true
 		case w.Code != "": // it names its resource
 			note.places = nil
 			note.subjects = []string{v.nameAt(w.Source)}

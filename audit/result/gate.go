@@ -65,6 +65,7 @@ const (
 	WarnFirstOutsideRoute WarningCode = "first-outside-route" // a public host gains a Service, or its guard gets weaker
 	WarnDeniedImport      WarningCode = "denied-import"       // a workload's Sidecar gains a host that denies the workload
 	WarnMovedTargetPort   WarningCode = "moved-target-port"   // the old pods do not listen on a Service's new targetPort
+	WarnInTrial           WarningCode = "in-trial"            // with other plausible input, access is opened or requests take another way
 	WarnCapturedPort      WarningCode = "captured-port"       // a ServiceEntry receives every connection to a port
 )
 

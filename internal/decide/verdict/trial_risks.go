@@ -18,13 +18,14 @@ import (
 var requestRisks = []struct {
 	subject, predicate string
 	matches            func(*result.CallChange) bool
+	code               result.WarningCode // set if the risk is in the headline, as it would be in the report of the trial
 }{
-	{"access to", "is opened", (*result.CallChange).Admitted},
-	{"requests to", "will become passthrough traffic", hasFate(result.CallPassedOn)},
-	{"requests to", "will go to a different service", (*result.CallChange).Rerouted},
-	{"requests to", "can fail", hasFate(result.CallFails, result.CallUncalled, result.CallUnreachable)},
-	{"requests to", "have an unknown outcome", hasFate(result.CallUnjudged)},
-	{"requests to", "start to work", hasFate(result.CallWorks)},
+	{"access to", "is opened", (*result.CallChange).Admitted, result.WarnInTrial},
+	{"requests to", "will become passthrough traffic", hasFate(result.CallPassedOn), result.WarnInTrial},
+	{"requests to", "will go to a different service", (*result.CallChange).Rerouted, result.WarnInTrial},
+	{"requests to", "can fail", hasFate(result.CallFails, result.CallUncalled, result.CallUnreachable), ""},
+	{"requests to", "have an unknown outcome", hasFate(result.CallUnjudged), ""},
+	{"requests to", "start to work", hasFate(result.CallWorks), ""},
 }
 
 func hasFate(fates ...result.CallFate) func(*result.CallChange) bool {
@@ -48,7 +49,7 @@ func newTrialRisks(shown *result.Diff) *trialRisks {
 func (r *trialRisks) add(t render.Trial, namespace string, d *result.Diff) {
 	addsWholeParts := t.Assumes == render.WithoutAdopted || t.IsNewEnvironment()
 	for _, w := range r.unstated(d, !addsWholeParts) {
-		w.Text = trialCondition(t, namespace) + ": " + w.Text
+		w.Text = trialCondition(t, namespace) + w.Text
 		if slices.Contains(t.Files, w.Source.File) { // the text names it
 			w.Source = result.Source{}
 		}
@@ -56,7 +57,7 @@ func (r *trialRisks) add(t render.Trial, namespace string, d *result.Diff) {
 	}
 }
 
-// unstated returns the risks of a report that no earlier one had.
+// unstated returns the risks of a report that no earlier one had. Each text continues a trialCondition.
 func (r *trialRisks) unstated(d *result.Diff, countsNewRequests bool) (warnings []result.Warning) {
 	isNew := func(risk string) bool {
 		wasStated := r.stated.Has(risk)
@@ -64,7 +65,7 @@ func (r *trialRisks) unstated(d *result.Diff, countsNewRequests bool) (warnings 
 		return !wasStated
 	}
 	warn := func(source result.Source, text string) {
-		warnings = append(warnings, result.Warning{Source: source, Text: textui.Sentence(text)})
+		warnings = append(warnings, result.Warning{Source: source, Text: strings.TrimSuffix(text, ".") + "."})
 	}
 	covered := map[*result.CallChange]bool{}
 	for _, risk := range requestRisks {
@@ -83,22 +84,23 @@ func (r *trialRisks) unstated(d *result.Diff, countsNewRequests bool) (warnings 
 			names[i], _, _ = strings.Cut(names[i], ".svc.")
 		}
 		if len(names) > 0 {
-			warn(source, risk.subject+" "+someFiles(names)+" "+risk.predicate)
+			warn(source, ", "+risk.subject+" "+someFiles(names)+" "+risk.predicate)
+			warnings[len(warnings)-1].Code = risk.code
 		}
 	}
 	for _, w := range d.Warnings {
 		if !w.Unchanged && !w.Redundant && isNew(w.Text) {
-			warn(w.Source, w.Text)
+			warn(w.Source, ": "+w.Text)
 		}
 	}
 	for _, g := range d.Gaps {
-		problem := g.Object.Kind + " " + g.Object.Name + ": " + effect.MessageOf(g).Problem
+		problem := g.Object.Kind + " " + g.Object.Name + ", " + effect.MessageOf(g).Problem
 		if g.Blocks == result.BlocksAccess && g.Accepted == nil && isNew(problem) {
-			warn(g.Object.Source, problem)
+			warn(g.Object.Source, ", for "+problem)
 		}
 	}
 	if n := d.Unaccepted().Summary.WithoutProxy; n > 0 && isNew("without a proxy") {
-		warn(result.Source{}, textui.Count(n, "workload", "workloads")+" will run without a proxy")
+		warn(result.Source{}, ", "+textui.Count(n, "workload", "workloads")+" will run without a proxy")
 	}
 	return warnings
 }
