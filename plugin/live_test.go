@@ -48,7 +48,7 @@ func onClusterOf(t *testing.T, objects string, fail func(http.ResponseWriter, *h
 	return status, stdout, stderr, server
 }
 
-var reportHeader = regexp.MustCompile(`\AMesh: .*\n( {6}.*\n)*(Traffic: .*\n( {9}.*\n)*)?`)
+var reportHeader = regexp.MustCompile(`\AMesh: .*\n( {6}.*\n)*((Simulated|Traffic): .*\n( {9}.*\n)*)*`)
 
 // run returns the output without its header, which names temporary files.
 func run(t *testing.T, args ...string) (status int, stdout, stderr string) {

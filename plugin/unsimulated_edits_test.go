@@ -78,12 +78,15 @@ data:
 
 func TestAcceptedProxyInGrowingMesh(t *testing.T) {
 	m := newOutageMesh(t)
-	added, accepted := m.app("shop/one", ""), t.TempDir()
+	added, accepted := meshtest.Namespaces("new")+m.app("new/one", ""), t.TempDir()
 	args := func(head string) []string {
 		return []string{"diff", m.file(""), m.file(head), "--fail-on", "size>10kB", "--accepted", accepted}
 	}
 	m.expect(passes, "", append(args(added), "--accept", "Intended.")...)
-	unrelated := meshtest.Object("Service", "shop/two", "ports: [{name: http, port: 7000}]")
+	unrelated := ""
+	for port := 7000; port < 7005; port++ { // more than a step of 25%
+		unrelated += meshtest.Object("Service", fmt.Sprint("shop/s", port), fmt.Sprintf("ports: [{name: http, port: %d}]", port))
+	}
 	m.expect(breaks, "but that proxy now receives", args(added+unrelated)...)
 }
 
