@@ -164,6 +164,22 @@ func TestPlanInRepositories(t *testing.T) {
 	}
 }
 
+func TestPlanStaysUntilItsStepIsDeployed(t *testing.T) {
+	t.Chdir(t.TempDir())
+	wide := meshtest.Object("Sidecar", "bank/default", "egress: [{hosts: [./*, shop/*]}]")
+	write(t, "mesh.yaml", meshtest.Namespaces("shop", "bank")+meshtest.Workload{Name: "bank/teller"}.String()+wide+unusedServices(3))
+	write(t, "calls.csv", "bank,teller,idle0.shop\n")
+	f := &planFollower{T: t, input: []string{"-f", "mesh.yaml"}, traffic: "calls.csv"}
+	first := f.plan()
+	if len(first.Steps) == 0 || first.Steps[0].Kind != suggest.NamespaceSidecars {
+		t.Fatalf("the plan is %+v", first.Steps)
+	}
+	f.runCommands(&first.Steps[0])
+	if got, want := promisesOf(f.plan().Steps), promisesOf(first.Steps); !slices.Equal(got, want) {
+		t.Errorf("after --update, the plan is %q, want %q", got, want)
+	}
+}
+
 func TestPlanOfTheDemoFitsOneScreen(t *testing.T) {
 	t.Setenv("COLUMNS", "80")
 	if _, report, _ := runWithHeader(t, "suggest", "--demo"); strings.Count(report, "\n") > 32 {

@@ -25,7 +25,15 @@ func (d *Destination) has(s *sidecar) bool { return d != nil && s != nil && d.Ma
 
 // keeps reports whether a maintained Sidecar imports another namespace by name. Someone might have added it for calls that no data shows.
 func (d *Destination) keeps(s *sidecar, e entry) bool {
-	return d.has(s) && e.namespace != "*" && e.namespace != s.Namespace
+	if !d.has(s) || e.namespace == "*" || e.namespace == s.Namespace {
+		return false
+	}
+	// A plan starts from the deployed Sidecar, which an earlier update can already have narrowed in the destination.
+	i := slices.IndexFunc(d.Pending, func(pending sidecar) bool { return pending.Key() == s.Key() })
+	lists := func(l *networking.IstioEgressListener) bool {
+		return slices.Contains(l.GetHosts(), e.namespace+"/"+e.host)
+	}
+	return i < 0 || slices.ContainsFunc(d.Pending[i].Spec.GetEgress(), lists)
 }
 
 func (d *Destination) decline(proposals []Proposal, comments Comments) (map[string]Skipped, error) {

@@ -235,6 +235,7 @@ func (d *Destination) alsoMaintaining(written map[snapshot.Key]bool) *Destinatio
 	out := &Destination{Maintained: maps.Clone(written)}
 	if d != nil {
 		out.Decline = d.Decline
+		out.Pending = slices.DeleteFunc(slices.Clone(d.Pending), func(s sidecar) bool { return written[s.Key()] })
 		maps.Copy(out.Maintained, d.Maintained)
 	}
 	return out
