@@ -155,7 +155,8 @@ func (r *suggestPage) printStepTable(p *textui.Printer) {
 
 func (r *suggestPage) printPlanStep(p *textui.Printer, i int) {
 	s := &r.Plan.Steps[i]
-	if i == 0 && s.Sidecars() != nil {
+	isDetailedBelow := r.all && s.Kind == suggest.NamespaceSidecars
+	if i == 0 && s.Sidecars() != nil && !isDetailedBelow {
 		risks := stepRisks(r.Report, s)
 		printLines(p, riskHeading, risks, len(risks))
 	}
