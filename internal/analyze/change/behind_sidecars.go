@@ -22,7 +22,7 @@ type sidecar = snapshot.Config[*networking.Sidecar]
 // Only the server's policy protects it, because the client's team can change or bypass that Sidecar.
 // The Sidecars of the trial add only the namespaces of those servers, so that their configuration stays small.
 func (a *Analysis) findOpenedBehindSidecars(ctx context.Context) error {
-	if a.options.check == nil {
+	if a.options.Blocks == nil {
 		return nil
 	}
 	servers := a.namespacesOfEditedPolicies()

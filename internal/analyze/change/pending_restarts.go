@@ -63,10 +63,9 @@ func (a *Analysis) addRunningPhase(ctx context.Context, base, head Side) error {
 		return err
 	}
 	a.usePushOf(p)
-	a.dependsOnReadiness = true // tryWithEndpoints does not repeat this phase
 	a.networkBeforeRestart = p.head
 	p.networkBeforeRestart = p.head
-	findings, gaps, err := p.compare(ctx, p.head, withCauses, "tracing requests until the pods restart", reach.Options{})
+	findings, gaps, err := p.compare(ctx, p.head, withCauses, "tracing requests until the pods restart", reach.Options{Quiet: a.options.Quiet})
 	a.doubts = p.doubts
 	a.addPhaseGaps(append(gaps, result.Gap{Kind: result.Assumed, Text: "some pods await a restart because of an earlier change. " +
 		"Their sizes are those after that restart, both before and after this change"}))
@@ -106,7 +105,7 @@ func withRunningPods(restarted, running *snapshot.Snapshot) *snapshot.Snapshot {
 
 // addPendingRestarts adds the failures that the change causes only after the restarts that both meshes await.
 func (a *Analysis) addPendingRestarts(ctx context.Context, base, head Side) error {
-	if a.options.check == nil || len(a.diff().Inputs) == 0 {
+	if a.options.Blocks == nil || len(a.diff().Inputs) == 0 {
 		return nil
 	}
 	pending := overlay.AfterPendingRestarts(base.Mesh.Snapshot, head.Mesh.Snapshot, revisionComparison(head))
@@ -120,7 +119,7 @@ func (a *Analysis) addPendingRestarts(ctx context.Context, base, head Side) erro
 	if err != nil {
 		return err
 	}
-	findings, gaps, err := p.compare(ctx, p.head, withCauses, "tracing requests after the pending restarts", reach.Options{})
+	findings, gaps, err := p.compare(ctx, p.head, withCauses, "tracing requests after the pending restarts", reach.Options{Quiet: a.options.Quiet})
 	if err != nil {
 		return err
 	}
@@ -129,10 +128,9 @@ func (a *Analysis) addPendingRestarts(ctx context.Context, base, head Side) erro
 	known := runningClients(a.findings)
 	for _, f := range findings {
 		hasRunningClient, isKnown := known[f.identity()]
-		if isNew := !isKnown || !hasRunningClient && f.Callers > 0; isNew && a.options.check.Blocks(&f.CallChange) {
+		if isNew := !isKnown || !hasRunningClient && f.Callers > 0; isNew && a.options.Blocks(&f.CallChange) {
 			f.After.Text += afterRestart
 			a.findings = append(a.findings, f)
-			a.dependsOnReadiness = true // tryWithEndpoints does not repeat this phase
 		}
 	}
 	slices.SortStableFunc(a.findings, func(x, y *finding) int { return slices.Compare(x.rank[:], y.rank[:]) })

@@ -77,11 +77,6 @@ func selectionOfGroups(groups map[*result.DiffGroup]bool) audit.Selection {
 	return audit.Selection{Pods: pods}
 }
 
-// SelectionOfGroup selects one proxy of a changed group, on both sides.
-func SelectionOfGroup(d *result.Diff, id string) audit.Selection {
-	return selectionOfGroups(map[*result.DiffGroup]bool{groupsByID(d)[id]: true})
-}
-
 // configsOf omits the groups whose proxy does not exist in a prediction.
 func configsOf(excerpt audit.Excerpt, groups map[*result.DiffGroup]bool) map[*result.DiffGroup]proxyConfig {
 	configs := map[*result.DiffGroup]proxyConfig{}

@@ -1,140 +1,128 @@
 package change
 
 import (
-	"context"
-	"maps"
+	"cmp"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
-	"github.com/mesh-audit/mesh-audit/internal/load/overlay"
-	"github.com/mesh-audit/mesh-audit/internal/resource/edits"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
+	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
 )
 
-// Check describes what decides the result of a comparison.
-type Check struct {
-	// Blocks reports whether a changed request can keep the check from passing.
-	Blocks func(*result.CallChange) bool
-	// OnlyRequests is false if lint findings, the rollout order or the proxy configuration, apart from its size, also matter.
-	OnlyRequests bool
+// readiness finds the requests that a change breaks only until some pods are ready. The compared meshes assume that they are.
+type readiness struct {
+	// down has, for each side, the workloads that have pods, but no ready one.
+	down  [2]sets.Set[podOwner]
+	hosts sets.Set[string]
 }
 
-// Dependence says what can be different once all pods are ready.
-type Dependence struct {
-	Check bool // the problems that the Check finds
-	Sizes bool // the growth of the proxy configuration; unknown if Check is true
+// podOwner identifies the replicas that a trace represents by one of them.
+type podOwner struct{ cluster, namespace, name string }
+
+func ownerOf(pod *snapshot.Pod) podOwner {
+	return podOwner{pod.Cluster, pod.Namespace, cmp.Or(pod.Owner.Name, pod.Name)}
 }
 
-// readySnapshots returns both meshes after their unready pods have become ready, if that can matter to a check.
-func (a *Analysis) readySnapshots() (ready [2]*snapshot.Snapshot, hasUnready bool) {
-	base, head := a.networks[reach.Base].Mesh.Snapshot, a.networks[reach.Head].Mesh.Snapshot
-	current := [2]*snapshot.Snapshot{base, head}
-	if a.options.check == nil || a.dependsOnReadiness || !a.comparison.Searched() {
-		return current, false
-	}
-	ready[reach.Base], ready[reach.Head] = overlay.AssumeReady(base, head)
-	return ready, ready != current
-}
-
-// findUnreadyBackends sets dependsOnReadiness if tracing requests cannot show all that the pods change.
-func (a *Analysis) findUnreadyBackends(ready [2]*snapshot.Snapshot) *backends {
-	b := newBackends()
-	hasNewProxy := false
-	for side, network := range a.networks {
-		for _, pod := range unreadyPods(network.Mesh.Snapshot, ready[side]) {
-			b.addPod(network, pod)
-			hasNewProxy = hasNewProxy || pod.Proxy != nil && !isConnected(pod)
+// newReadiness takes the meshes as they were read. They are nil if no pod is assumed to become ready.
+func newReadiness(asRead [2]*snapshot.Snapshot) *readiness {
+	r := &readiness{hosts: sets.New[string]()}
+	for side, snap := range asRead {
+		if snap == nil {
+			continue
 		}
-	}
-	a.addDependents(b)
-	a.sizesDependOnReadiness = hasNewProxy || a.editsConcern(b, false)
-	a.dependsOnReadiness = a.sizesDependOnReadiness
-	if a.options.check.OnlyRequests {
-		a.dependsOnReadiness = a.editsConcern(b, true)
-	}
-	return b
-}
-
-// unreadyPods returns the pods of a mesh that overlay.AssumeReady has changed.
-func unreadyPods(current, ready *snapshot.Snapshot) (pods []*snapshot.Pod) {
-	for name, cluster := range current.Clusters() {
-		for i := range cluster.Pods {
-			pod := &cluster.Pods[i]
-			if pod.Ready && !pod.Terminating {
-				continue
-			}
-			if recovered := snapshot.Find(ready.In(name).Pods, pod.Key()); recovered != nil && recovered.Ready && !recovered.Terminating {
-				pods = append(pods, pod)
+		ready, unready := sets.New[podOwner](), sets.New[podOwner]()
+		for _, cluster := range snap.Clusters() {
+			for i := range cluster.Pods {
+				if pod := &cluster.Pods[i]; pod.Ready && !pod.Terminating {
+					ready.Insert(ownerOf(pod))
+				} else {
+					unready.Insert(ownerOf(pod))
+				}
 			}
 		}
+		r.down[side] = unready.Difference(ready)
 	}
-	return pods
+	return r
 }
 
-func isConnected(pod *snapshot.Pod) bool { return len(pod.IPs) > 0 && !pod.Terminating }
-
-// editsConcern reports whether the change edits the unready pods' own namespace or hosts, or the whole mesh.
-// Many checks other than tracing read such edits. Sidecars, HTTP routes and security policies matter only through requests.
-func (a *Analysis) editsConcern(b *backends, onlyRequests bool) bool {
-	isTraced := map[string]bool{} // by input
-	for _, in := range a.edits() {
-		ref := in.Ref()
-		affectsOnlyRequests := ref.Kind == "Sidecar" || edits.KeptBy[ref.Kind].Has(edits.Topology|edits.Routes)
-		isTraced[in.ID] = affectsOnlyRequests && onlyRequests
-		isNear := b.namespaces[ref.Namespace] || ref.Namespace == ""
-		if isSetting(&in) || isNear && !isTraced[in.ID] && edits.KeptBy[ref.Kind] != edits.ByRoute {
-			return true
-		}
+// record notes a changed request if more of it goes to destinations without a ready pod.
+func (r *readiness) record(d *reach.Difference) {
+	if len(r.down[reach.Head]) == 0 {
+		return
 	}
-	for i := range a.diff().Changes {
-		c := &a.diff().Changes[i]
-		needsMore := len(c.Inputs) == 0 || slices.ContainsFunc(c.Inputs, func(id string) bool { return !isTraced[id] })
-		if needsMore && (c.Folded != nil || b.areNamedBy(c)) {
-			return true
-		}
+	failedBefore := d.Before.Failed() + r.waitingShare(reach.Base, &d.Before)
+	waits := r.waitingShare(reach.Head, &d.After)
+	if waits > 0 && reach.CompareShares(d.After.Failed()+waits, failedBefore) > 0 {
+		r.hosts.Insert(d.Destination.Name())
 	}
-	return false
 }
 
-// movesToEmptyService reports whether more requests go to a Service that has endpoints only in the trial.
-// They work there, but fail if the unready pods merely become ready.
-func movesToEmptyService(f *finding, empty emptyServices) bool {
-	return slices.ContainsFunc(f.After.AnsweredBy, func(after result.Answer) bool {
-		earlierShare := 0.0
-		for _, before := range f.Before.AnsweredBy {
-			if before.Service == after.Service && (after.Subset == "" || before.Subset == after.Subset) {
-				earlierShare += before.Weight
-			}
+// waitingShare returns the fraction of a request that succeeds only because pods are assumed to be ready.
+func (r *readiness) waitingShare(side int, s *reach.Summary) (share float64) {
+	waiting, served := map[dataplane.Backend]float64{}, sets.New[dataplane.Backend]()
+	for i := range s.Paths {
+		path := &s.Paths[i]
+		needsUnreadyPod := slices.ContainsFunc(path.Steps, func(step *dataplane.Step) bool {
+			at := step.Flow.At
+			return at != nil && at != path.Steps[0].Flow.At && r.down[side].Has(ownerOf(at.Pod))
+		})
+		switch {
+		case path.Outcome.Failed():
+		case needsUnreadyPod:
+			waiting[path.Backend()] += path.Share
+		default:
+			served.Insert(path.Backend())
 		}
-		return empty.has(after.Service) && (earlierShare == 0 || increased(earlierShare, after.Weight))
-	})
+	}
+	for backend, part := range waiting {
+		if !served.Has(backend) {
+			share += part
+		}
+	}
+	return share
 }
 
-// differsOnceReady reports whether a trial has other findings or gaps that can decide the check.
-func (a *Analysis) differsOnceReady(
-	ctx context.Context, trial *Analysis, skippedHosts map[string]bool, findings []*finding, gaps []result.Gap,
-) (bool, error) {
-	deciding := func(all []*finding) map[findingKey][2]int {
-		sizes := map[findingKey][2]int{}
-		for _, f := range all {
-			if !skippedHosts[f.key.host] && a.options.check.Blocks(&f.CallChange) {
-				sizes[f.key] = [2]int{f.Alike, f.Callers + f.IdleCallers}
-			}
+// recordServices notes the Services that keep only unready pods, as after a new selector. Their requests have the same routes.
+func (r *readiness) recordServices(networks [2]*dataplane.Network) {
+	base, head := networks[reach.Base], networks[reach.Head]
+	namespaces := sets.New[string]()
+	for owner := range r.down[reach.Head] {
+		namespaces.Insert(owner.namespace)
+	}
+	isReadyIn := func(side int) func(*dataplane.Pod) bool {
+		return func(pod *dataplane.Pod) bool { return !r.down[side].Has(ownerOf(pod.Pod)) }
+	}
+	for _, svc := range head.Services() {
+		old := base.In(svc.Cluster).Service(svc.Namespace, svc.Name)
+		if old == nil || !namespaces.Has(svc.Namespace) || svc.Spec.PublishNotReadyAddresses {
+			continue
 		}
-		return sizes
+		pods := head.Backends(svc)
+		hasOnlyUnreadyPods := len(pods) > 0 && !slices.ContainsFunc(pods, isReadyIn(reach.Head))
+		if hasOnlyUnreadyPods && slices.ContainsFunc(base.Backends(old), isReadyIn(reach.Base)) {
+			r.hosts.Insert(head.Host(svc))
+		}
 	}
-	report := *a.diff()
-	report.Gaps = gaps
-	report.Warnings = nil
-	trial.addCoverageGaps(&report)
-	isIncomplete := slices.ContainsFunc(report.Gaps, func(g result.Gap) bool { return g.Blocking() })
-	if isIncomplete || !maps.Equal(deciding(a.findings), deciding(findings)) {
-		return true, nil
+}
+
+// warnOfUnreadyPods omits the hosts whose requests also fail once the pods are ready.
+func (a *Analysis) warnOfUnreadyPods(d *result.Diff) {
+	if len(a.readiness.down[reach.Head]) == 0 || !a.comparison.Searched() {
+		return
 	}
-	if !a.options.check.Blocks(&result.CallChange{Fate: result.CallUnreachable, Declaration: &result.Declaration{}}) {
-		return false, nil
+	a.readiness.recordServices(a.networks)
+	hosts := a.readiness.hosts
+	for i := range d.Calls {
+		if c := &d.Calls[i]; c.Fate == broken {
+			hosts.Delete(c.Host)
+		}
 	}
-	unreachable, err := trial.findUnreachable(ctx, a.dependencies[reach.Base], a.dependencies[reach.Head])
-	return len(unreachable) > 0, err
+	if len(hosts) > 0 {
+		text := "After this change, requests to " + textui.Examples(sets.List(hosts), namedInWarning) + " fail until their pods are ready."
+		d.Warnings = append(d.Warnings, result.Warning{Text: text})
+	}
 }

@@ -52,13 +52,6 @@ func (a *Analysis) repairedServices(empty emptyServices) (repaired [2][]load.Obj
 	return repaired
 }
 
-// canRepairMore reports whether a trial has further Services to repair. Their intended pods are still Pending in the real mesh.
-func (a *Analysis) canRepairMore(known emptyServices) bool {
-	all := maps.Clone(known)
-	a.repairedServices(all)
-	return len(all) > len(known)
-}
-
 // localPodsByNamespace returns one replica of each workload.
 func localPodsByNamespace(n *dataplane.Network) map[string][]*dataplane.Pod {
 	pods := map[string][]*dataplane.Pod{}

@@ -66,7 +66,7 @@ func (a *Analysis) addOtherPhase(ctx context.Context, base, head Side, r *restar
 	changesRejections := func(c versionChange) bool {
 		return a.networks[reach.Head].RejectionsDiffer(dataplane.EnvoyIn(c.restarted), dataplane.EnvoyIn(c.running))
 	}
-	var options reach.Options
+	options := reach.Options{Quiet: a.options.Quiet}
 	switch versions := r.onlyVersionChanges(); {
 	case !edits.NoShortcuts && a.keepsRunningMesh(head.Mesh, r):
 		a.mergePhases(nil, nil)
@@ -81,7 +81,6 @@ func (a *Analysis) addOtherPhase(ctx context.Context, base, head Side, r *restar
 	}
 	network := a.newNetwork(mesh.New(r.meshBeforeRestart(base.Mesh.Snapshot, head.Mesh.Snapshot)), head.Audit)
 	network.ShareCaches(a.networks[reach.Head])
-	a.dependsOnReadiness = true // tryWithEndpoints does not repeat this phase
 	a.networkBeforeRestart = network
 	findings, gaps, err := a.compare(ctx, network, withCauses, "tracing requests until the pods restart", options)
 	a.addPhaseGaps(gaps)

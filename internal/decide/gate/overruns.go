@@ -46,11 +46,6 @@ func SettleOverruns(d *result.Diff, conditions []Condition) {
 
 func (c *Condition) limitsSize() bool { return c.subject == proxySize || c.subject == totalConfig }
 
-// SizeLimits returns the conditions on the size of proxy configuration.
-func SizeLimits(conditions []Condition) []Condition {
-	return slices.DeleteFunc(slices.Clone(conditions), func(c Condition) bool { return !c.limitsSize() })
-}
-
 // ExceedsSize reports whether a limit on the size of proxy configuration matches.
 func ExceedsSize(d *result.Diff, conditions []Condition) bool {
 	return slices.ContainsFunc(conditions, func(c Condition) bool {

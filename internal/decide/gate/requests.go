@@ -20,12 +20,3 @@ func Blocks(conditions []Condition) func(*result.CallChange) bool {
 func Access(r *result.AccessReport) result.GateResult {
 	return Test(&result.TestReport{Diagnostics: r.Diagnostics, Gaps: r.Gaps})
 }
-
-// NeedsOnlyRequests reports whether no condition reads the proxy configuration, the lint findings or the rollout order.
-// It ignores SizeLimits.
-func NeedsOnlyRequests(conditions []Condition) bool {
-	return !NeedsVerifiedOrder(conditions) && !slices.ContainsFunc(conditions, func(c Condition) bool {
-		readsOthers := c.subject != requests && !c.limitsSize() && c.text != "never"
-		return readsOthers || c.text == "any"
-	})
-}

@@ -6,9 +6,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mesh-audit/mesh-audit/internal/decide/gate"
 	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
 	"github.com/mesh-audit/mesh-audit/internal/load/settings"
 	"github.com/mesh-audit/mesh-audit/internal/load/traffic"
+	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
 
 func TestMissingEndpointsHideNoFailure(t *testing.T) {
@@ -36,6 +38,9 @@ func TestMissingEndpointsHideNoFailure(t *testing.T) {
 	canary := shop + meshtest.UnreadyPod("shop/canary", "192.0.2.8") +
 		meshtest.Object("Service", "shop/canary", "selector: {app: canary}", "ports: [{name: http, port: 80}]")
 	toCanary := meshtest.Object("VirtualService", "shop/cart", "hosts: [cart]", "http: [{route: [{destination: {host: canary}}]}]")
+	selectsCanary := strings.Replace(canary, "selector: {app: cart}", "selector: {app: canary}", 1)
+	partlyReady := canary + strings.NewReplacer("name: canary,", "name: ready,", `"False"`, `"True"`).
+		Replace(meshtest.UnreadyPod("shop/canary", "192.0.2.9"))
 
 	for name, c := range map[string]struct {
 		base, head, want string
@@ -58,6 +63,9 @@ func TestMissingEndpointsHideNoFailure(t *testing.T) {
 		"terminating pod gets no replacement":    {base: terminating, head: strings.Replace(terminating, cart, stopped, 1), want: "failed"},
 		"harmless rule for a terminating pod":    {base: terminating, head: terminating + harmless, want: "passed"},
 		"route to an unready pod":                {base: canary, head: canary + toCanary, want: "passed", warns: true},
+		"selector for an unready pod":            {base: canary, head: selectsCanary, want: "passed", warns: true},
+		"route to a partly ready Service":        {base: partlyReady, head: partlyReady + toCanary, want: "passed"},
+		"route away from an unready pod":         {base: canary + toCanary, head: canary, want: "passed"},
 	} {
 		files{"old.yaml": c.base, "new.yaml": c.head}.write(t)
 		r := settings.Request{NoFile: true}
@@ -71,6 +79,33 @@ func TestMissingEndpointsHideNoFailure(t *testing.T) {
 		if warnings := outcome.Checks[0].Report.Warnings; (len(warnings) > 0) != c.warns {
 			t.Errorf("%s: got the warnings %v", name, warnings)
 		}
+	}
+}
+
+// As the meshes are, one host fails, and with ready pods, another one does. Only the second failure lasts.
+func TestTemporaryFailureHidesNoLastingOne(t *testing.T) {
+	t.Chdir(t.TempDir())
+	unready := func(name, address string) string {
+		return meshtest.UnreadyPod("shop/"+name, address) +
+			meshtest.Object("Service", "shop/"+name, "selector: {app: "+name+"}", "ports: [{name: http, port: 80}]")
+	}
+	base := shop + unready("canary", "192.0.2.8") + unready("stock", "192.0.2.9")
+	head := base + meshtest.Object("VirtualService", "shop/cart", "hosts: [cart]", "http: [{route: [{destination: {host: canary}}]}]") +
+		meshtest.Object("AuthorizationPolicy", "shop/stock", "selector: {matchLabels: {app: stock}}")
+	files{"old.yaml": base, "new.yaml": head}.write(t)
+	r := settings.Request{NoFile: true}
+	r.Sides.Base, r.Sides.Head = "old.yaml", "new.yaml"
+	r.FailOn = []string{"lost"}
+	outcome, err := runPlan(t, r, PlanOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	report := outcome.Checks[0].Report
+	if lost := gate.Hosts(report, effect.IsLost); len(lost) != 1 || !lost.Has("stock.shop.svc.cluster.local") {
+		t.Errorf("got failures for %v, want only stock", lost)
+	}
+	if len(report.Warnings) != 1 || !strings.Contains(report.Warnings[0].Text, "to cart.shop.svc.cluster.local fail until") {
+		t.Errorf("got the warnings %v, want one for cart", report.Warnings)
 	}
 }
 

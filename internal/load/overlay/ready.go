@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/complete"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
@@ -35,13 +36,33 @@ func AssumeReady(base, head *snapshot.Snapshot) (readyBase, readyHead *snapshot.
 		} else {
 			is = withReadyPods(after, pods, name)
 		}
-		first := slices.MinFunc(slices.Collect(maps.Keys(pods)), snapshot.Key.Compare)
-		gap := result.Gap{Kind: result.Assumed, Counted: true, Text: fmt.Sprintf(
-			"Pods that are not ready, such as %s/%s, are assumed to become ready (%d in total).", first.Namespace, first.Name, len(pods))}
+		gap := readinessGap(before, pods)
 		was.Gaps, is.Gaps = append(slices.Clip(before.Gaps), gap), append(slices.Clip(after.Gaps), gap)
 		readyBase, readyHead = readyBase.WithCluster(name, was), readyHead.WithCluster(name, is)
 	}
 	return readyBase, readyHead
+}
+
+// readinessGap counts as an assumption about sizes only if a pod without an address adds a proxy or an endpoint.
+func readinessGap(s *snapshot.Snapshot, pods map[snapshot.Key][]string) result.Gap {
+	keys := slices.SortedFunc(maps.Keys(pods), snapshot.Key.Compare)
+	added := slices.DeleteFunc(slices.Clone(keys), func(key snapshot.Key) bool {
+		pod := snapshot.Find(s.Pods, key)
+		return pod == nil || !lacksAddress(pod) || pod.Proxy == nil && !isSelected(s, pod)
+	})
+	if len(added) == 0 {
+		return result.Gap{Kind: result.Assumed, Text: fmt.Sprintf(
+			"Pods that are not ready, such as %s/%s, are assumed to become ready (%d in total).", keys[0].Namespace, keys[0].Name, len(keys))}
+	}
+	return result.Gap{Kind: result.Assumed, Counted: true, Text: fmt.Sprintf(
+		"Unready pods are assumed to become ready, so the sizes include %s without an address, such as %s/%s.",
+		textui.Count(len(added), "pod", "pods"), added[0].Namespace, added[0].Name)}
+}
+
+func isSelected(s *snapshot.Snapshot, pod *snapshot.Pod) bool {
+	return slices.ContainsFunc(s.Services, func(svc snapshot.Config[*corev1.ServiceSpec]) bool {
+		return svc.Namespace == pod.Namespace && snapshot.Selects(svc.Spec.Selector, pod.Labels)
+	})
 }
 
 func isShared[T any](a, b []T) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }

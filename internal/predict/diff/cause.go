@@ -74,6 +74,9 @@ func (c *comparer) causes(x *pairView, f *found) []int {
 	if out := c.gatewayFilterCauses(x, f); len(out) > 0 {
 		return out
 	}
+	if len(c.inputs.byObject) == 0 { // only settings change, and all evidence names resources
+		return c.possibleCauses(x, f)
+	}
 	for _, tier := range c.evidence {
 		if out := c.changed(tier(x, f)); len(out) > 0 {
 			return c.withFilterPolicies(x, f, out)
