@@ -19,7 +19,7 @@ jobs:
           go-version: "1.27"
           check-latest: true
           cache-dependency-path: "**/go.sum"
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: "26"
       - run: .ci/run

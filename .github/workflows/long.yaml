@@ -19,5 +19,5 @@ jobs:
           go-version: "1.27"
           check-latest: true
           cache-dependency-path: "**/go.sum"
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - run: .ci/run --long

@@ -27,7 +27,7 @@ jobs:
           check-latest: true
       - name: Check that action.yaml downloads this release
         run: grep -F "inputs.version || '$GITHUB_REF_NAME'" action.yaml
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - run: .ci/install --long "$RUNNER_TEMP/tools" && echo "$RUNNER_TEMP/tools/bin" >> "$GITHUB_PATH"
       - name: Build twice, compare, and test the installation methods
         run: |
