@@ -99,7 +99,7 @@ lint-modules: ## Lint new code in the conformance and e2e modules
 	  (cd $$module && $$linter run --enable $(STRICT) --new-from-rev $(RELEASE)) || exit 1; done
 
 # The latest release, for bench-release and the stored files in testdata/compat.
-API_RELEASE := fc245e4e
+API_RELEASE := 8ccd8558
 # The commit whose audit/result is the baseline. apidiff would follow the aliases of the other packages, and freeze internal types.
 RESULT_API  := d49fb483
 

@@ -139,7 +139,7 @@ func (o *Options) readLocal(ctx context.Context) (*Mesh, error) {
 		return nil, err
 	}
 	if read.Saved != nil {
-		overrides.DefaultVersion = install.EarlierDefault(read.Saved.Snapshot)
+		overrides.DefaultVersion = read.Saved.Snapshot.Overrides.DefaultVersion
 		o.placeAsDeployed(read.Saved.Snapshot, read)
 		r := &reading{files: read}
 		inject = complete.Injection{Namespaces: o.Inject}

@@ -8,8 +8,8 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/load/install"
-	"github.com/mesh-audit/mesh-audit/internal/load/migrate"
 	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
+	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
 )
@@ -30,35 +30,42 @@ func (r *reading) outdatedVersions() install.Resolved {
 // keepStoredDefault makes both sides assume the Istio version that a stored file assumed, so that it still equals its manifests.
 // A saved report decides, because it cannot be predicted again. Of two snapshot files, the newer version applies.
 func (c *comparison) keepStoredDefault(sides ...*reading) {
-	var ofReports, ofSnapshots []string
+	var ofReports, ofSnapshots []mesh.Version
+	parse := func(stored string) mesh.Version {
+		version, _ := mesh.ParseVersion(cmp.Or(stored, snapshot.DefaultVersion)) // zero in a damaged file
+		return version
+	}
 	for _, r := range sides {
 		switch {
 		case r.report != nil:
-			ofReports = append(ofReports, install.EarlierDefaultOfReport(r.report))
+			ofReports = append(ofReports, parse(install.DefaultOfReport(r.report)))
 			c.keepPatchOf(r.report)
 		case r.isSnapshotFile():
-			ofSnapshots = append(ofSnapshots, install.EarlierDefault(r.files.Saved.Snapshot))
+			ofSnapshots = append(ofSnapshots, parse(r.files.Saved.Snapshot.Overrides.DefaultVersion))
 		}
 	}
 	versions := ofReports
 	if len(versions) == 0 {
 		versions = ofSnapshots
 	}
-	version := cmp.Or(versions...)
-	if slices.Contains(versions, "") {
-		version = snapshot.DefaultVersion
+	if len(versions) > 0 {
+		c.forBase.DefaultVersion = slices.MaxFunc(versions, mesh.Version.Compare).String()
+		c.forHead.DefaultVersion = c.forBase.DefaultVersion
 	}
-	c.forBase.DefaultVersion = version
-	c.forHead.DefaultVersion = version
 }
 
 // keepPatchOf makes a minor version that is specified for both sides mean the patch release that it meant in a saved report.
 func (c *comparison) keepPatchOf(report *result.Audit) {
-	earlier := migrate.EarlierPatch(c.forHead.IstioVersion)
-	isForBoth := earlier != "" && c.forBase.IstioVersion == c.forHead.IstioVersion
-	if isForBoth && slices.ContainsFunc(report.Mesh.ControlPlanes, func(p result.ControlPlane) bool { return p.Version == earlier }) {
-		c.forBase.IstioVersion = earlier
-		c.forHead.IstioVersion = earlier
+	specified, isMinor := mesh.ParseMinorVersion(c.forHead.IstioVersion)
+	if !isMinor || c.forBase.IstioVersion != c.forHead.IstioVersion {
+		return
+	}
+	for _, plane := range report.Mesh.ControlPlanes {
+		stored, _ := mesh.ParseVersion(plane.Version)
+		if stored.Minor == specified.Minor && stored.Patch != specified.Patch {
+			c.forBase.IstioVersion = plane.Version
+			c.forHead.IstioVersion = plane.Version
+		}
 	}
 }
 

@@ -97,26 +97,13 @@ func UpdatePatches(s *snapshot.Snapshot) {
 	}
 }
 
-// earlierDefaults are the patch releases of the default minor version that earlier builds assumed.
-var earlierDefaults = []string{"1.32.0"}
-
-// EarlierDefault returns the outdated default version that a snapshot file was saved with, or "".
-// The images of its synthesized proxies show that version, or else the format of the file.
-func EarlierDefault(s *snapshot.Snapshot) string {
-	for i := range s.Pods {
-		pod := &s.Pods[i]
-		if pod.Assumed && pod.Proxy != nil && slices.Contains(earlierDefaults, imageref.Tag(pod.Proxy.Image)) {
-			return imageref.Tag(pod.Proxy.Image)
-		}
-	}
-	return s.Overrides.DefaultVersion
-}
-
-// EarlierDefaultOfReport is EarlierDefault for a saved report.
-func EarlierDefaultOfReport(report *result.Audit) string {
+// DefaultOfReport returns the default Istio version with which manifests equal a saved report, or "" for that of this release.
+// An installation without a version has the default's minor version, but is not marked as assumed.
+func DefaultOfReport(report *result.Audit) string {
 	for i := range report.Mesh.ControlPlanes {
-		if version := report.Mesh.ControlPlanes[i].Version; slices.Contains(earlierDefaults, version) {
-			return version
+		plane := &report.Mesh.ControlPlanes[i]
+		if plane.VersionAssumed || isOtherPatch(snapshot.DefaultVersion, plane.Version) {
+			return plane.Version
 		}
 	}
 	return ""

@@ -12,8 +12,8 @@ import (
 
 // Snapshot derives what the given format did not store, and adds a gap for what cannot be derived.
 func Snapshot(s *snapshot.Snapshot, format byte) {
-	if format < 22 {
-		keepVersions(&s.Overrides)
+	if format < 23 {
+		impliedVersions(s, format).Keep(&s.Overrides)
 	}
 	if format < 19 {
 		for _, cluster := range s.Clusters() {

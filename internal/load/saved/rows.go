@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
+	"github.com/mesh-audit/mesh-audit/internal/load/migrate"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
@@ -258,6 +259,11 @@ func overrides(c *coder, o *snapshot.Overrides) {
 	}
 	if c.format >= 22 {
 		c.row(&o.MeshSettings)
+	}
+	if c.format >= 23 {
+		versions := migrate.ResolveVersions(o)
+		c.row(&versions.Default, &versions.Specified)
+		versions.Keep(o)
 	}
 }
 

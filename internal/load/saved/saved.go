@@ -23,7 +23,7 @@ import (
 )
 
 // CurrentFormat returns the format that Write produces. Read also accepts all earlier formats.
-func CurrentFormat() byte { return 22 }
+func CurrentFormat() byte { return 23 }
 
 // magic begins every file; the byte 0x8f keeps it from being taken for text.
 const magic = "\x8fMESHSNAP"

@@ -105,9 +105,6 @@ func (f *filler) fill(v reflect.Value, path string) {
 	if strings.HasSuffix(path, ".Istiods.AnalyzedVersion") { // only a comparison with a stored file sets it
 		return
 	}
-	if strings.HasSuffix(path, ".Overrides.DefaultVersion") { // it is derived when the file is read
-		return
-	}
 	if strings.HasSuffix(path, ".ScalesFromZero") { // only a simulated pod has it
 		return
 	}
@@ -243,7 +240,7 @@ func TestBadFiles(t *testing.T) {
 		data []byte
 		want string
 	}{
-		"newer":    {newer, "reads only formats up to 22. Upgrade mesh-audit"},
+		"newer":    {newer, "reads only formats up to 23. Upgrade mesh-audit"},
 		"trailing": {append(bytes.Clone(good), 'x'), "data at the end of the file"},
 		"text":     {[]byte("apiVersion: v1\nkind: Service\n"), "not a snapshot"},
 		"more":     {append(bytes.Clone(good[:10]), repack(t, good[10:], "more")...), "data after the last resource in the snapshot"},

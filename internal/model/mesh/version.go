@@ -24,6 +24,12 @@ func ParseVersion(s string) (Version, bool) {
 	return v, ok
 }
 
+// ParseMinorVersion is like ParseVersion, but ok is true only for a version without a patch number.
+func ParseMinorVersion(s string) (v Version, ok bool) {
+	v, ok, _ = resolveVersion(s)
+	return v, ok
+}
+
 func resolveVersion(s string) (v Version, isPatchAssumed, ok bool) {
 	s = strings.TrimPrefix(strings.TrimSpace(s), "v")
 	for _, suffix := range distroSuffixes {

@@ -188,8 +188,8 @@ type Remote struct {
 	Snapshot *Snapshot
 }
 
-// DefaultVersion is the Istio version that is assumed where nothing tells istiod's.
-const DefaultVersion = "1.32.2"
+// DefaultVersion is the Istio version that is assumed where nothing tells istiod's. Only tests change it.
+var DefaultVersion = "1.32.2"
 
 // Unmodelled is an object of a kind that istiod reads and the model does not.
 type Unmodelled struct {
@@ -209,7 +209,7 @@ type Overrides struct {
 	Revision       string            // audit only this istiod's proxies; empty: all
 	KeySetBytes    int               // length of a key set that istiod fetches from a jwksUri; 0: that of its placeholder
 
-	// DefaultVersion replaces the constant for a snapshot file that was saved with an earlier default. The file does not have it.
+	// DefaultVersion replaces the default, for a snapshot file that was saved with another one.
 	DefaultVersion string `json:"-"`
 }
 
