@@ -96,6 +96,9 @@ func (f *filler) fill(v reflect.Value, path string) {
 	if strings.HasSuffix(path, ".Gaps.Topic") || strings.HasSuffix(path, ".Gaps.Message") { // they affect only the layout of a report
 		return
 	}
+	if strings.HasSuffix(path, ".Gaps.Misnamed") { // only a comparison reads it, from the placeholders that it adds
+		return
+	}
 	if strings.HasSuffix(path, ".Idle") || strings.HasSuffix(path, ".IdleProxies") { // a saved mesh has no idle pods
 		return
 	}
