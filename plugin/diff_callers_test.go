@@ -58,7 +58,7 @@ func TestDiffCallers(t *testing.T) {
 		},
 		"a named port of pods and Service": {
 			named("http"), named("api"), []string{"--fail-on", "unsafe-order"}, plugin.ExitYes,
-			`Traffic is dropped temporarily, no matter in which order.* fail with 503 UH`,
+			`^FAILED: the change matches --fail-on unsafe-order.* fail with 503 UH.* No order is safe`,
 		},
 		"a subset for a caller whose namespace is not in the files": {
 			pair + farCaller("pay") + inside("{route: [{destination: {host: srv}}]}"), pair + farCaller("pay") + inside("{route: [{destination: {host: srv, subset: gone}}]}"), []string{"--fail-on", "lost"}, plugin.ExitYes,

@@ -317,11 +317,11 @@ func TestDiffCalls(t *testing.T) {
 		},
 		"a sidecar less, before a STRICT server": {
 			pair + strict, uninjected + strict,
-			`requests to srv\.a .*will fail.* 1 workload will run without a proxy.* GET http://srv\S+/ from a/web-\S+.* → connection ` +
-				`closed\S* .*because Deployment a/web .* will run without a proxy: a/web`,
+			`requests to srv\.a .*will fail.* GET http://srv\S+/ from a/web-\S+.* → connection ` +
+				`closed\S* .*because Deployment a/web .* 1 workload will run without a proxy: a/web`,
 		},
 		"a sidecar less, where plaintext will do": {pair, uninjected,
-			`^FAILED: 1 workload will run without a proxy\. Of 2`},
+			`^FAILED: 1 workload will run without a proxy: a/web\.`},
 		"a Deployment renamed": {
 			pair, strings.Replace(pair, "kind: Deployment\nmetadata: {name: web,", "kind: Deployment\nmetadata: {name: web-v2,", 1), "",
 		},

@@ -13,7 +13,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/report"
 )
 
-// describeDiff runs a diff command. It returns one line for each changed request and
+// describeDiff runs a diff command. It returns the headline, one line for each changed request and
 // then the text report. The lines let tests of the analysis match a request, its client, both
 // outcomes and the cause with one pattern, whatever the layout of the report:
 //
@@ -26,6 +26,12 @@ func describeDiff(t *testing.T, args ...string) (status int, description, stderr
 		t.Fatalf("exit code %d: %v\n%s", status, err, stderr)
 	}
 	var text strings.Builder
+	if err := report.Diff(&text, d, report.DiffOptions{Width: 10000}); err != nil {
+		t.Fatal(err)
+	}
+	headline, _, _ := strings.Cut(text.String(), "\n")
+	text.Reset()
+	text.WriteString(headline + "\n")
 	for i := range d.Calls {
 		c := &d.Calls[i]
 		fmt.Fprintf(&text, "[%s] %s %s %s → %s because %s\n",

@@ -265,8 +265,8 @@ func TestShortReportOfSeveralEdits(t *testing.T) {
 func TestFailuresHaveOneOrder(t *testing.T) {
 	base := newStore()
 	head := base.with(internalShare, unknownOutage, publicShare, knownOutage)
-	const order = `BREAKING: requests to taxes\.billing \(used by store/site\).*Keep Service billing/taxes.* to archive\.billing.*` +
-		` to media\.example.*1 more finding, listed by --all: BREAKING \(basket\.store\)`
+	const order = `BREAKING: requests to taxes\.billing \(used by store/site\).*Keep Service billing/taxes.* to media\.example.*` +
+		` to basket\.store.*1 more finding, listed by --all: BREAKING \(archive\.billing\)`
 	expectText(t, storeText(t, base, head, "--fail-on", "lost"), order, `client: store/site `)
 	expectText(t, storeText(t, base, head, "--fail-on", "lost", "-o", "markdown"), order)
 	expectText(t, storeText(t, base, base.with(telemetryOutage, knownOutage), "--fail-on", "lost"), `^BREAKING: requests to taxes\.billing`)

@@ -80,7 +80,7 @@ func TestDiffMeaning(t *testing.T) {
 			all:  true,
 			head: edit{replace: []string{"subset: v3}", "subset: v9}"}}, lost: true,
 			want: []string{
-				`7 of 8 proxies change`, `^BREAKING: requests to reviews\.books \(no known client\) will fail\. ` +
+				`7 of 8 proxies change`, `^BREAKING: requests to reviews\.books \(no known client\) will fail \(503 NC for 20% of requests\)\. ` +
 					`\[fails\] GET http://reviews\.books\.svc\.cluster\.local:9080/ from books/details-v1-\S+ and 6 others routed ` +
 					`to reviews\S+ subset v1 \(80%\), reviews\S+ subset v3 \(20%\) → 503 NC for 20% of requests because VirtualService ` +
 					`books/reviews \(\S+:297\) changed: spec\.http\[0\]\.route\[1\]\.destination\.subset: v3 → v9 `,
@@ -186,7 +186,7 @@ func TestDiffMeaning(t *testing.T) {
 		"a policy that allows nothing": {
 			head: edit{add: "apiVersion: security.istio.io/v1\nkind: AuthorizationPolicy\nmetadata: {name: nothing, namespace: books}\nspec: {}\n"}, lost: true,
 			want: []string{
-				`requests to 6 hosts will fail`, // 4 services, one of them by two names at the gateway
+				`requests to books\.example\.com \(via a gateway\) and 5 more hosts will fail`, // 4 services, one of them by two names at the gateway
 				`GET http://details\.books\S+ from \S+ and 6 others routed to details\S+ → 403 because AuthorizationPolicy ` +
 					`books/nothing \(\S+\) added`,
 			},

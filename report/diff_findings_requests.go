@@ -90,6 +90,7 @@ func (v *diffView) failureProblem(calls []*result.CallChange, hasOneCause bool) 
 	isBreaking := slices.ContainsFunc(calls, hasFate(result.CallFails))
 	switch {
 	case isBreaking:
+		f.decides = !v.failsOnlyOnDeclared || slices.ContainsFunc(calls, isDeclared)
 	case v.matchesCondition(unreachableCondition):
 		f.label = failedLabel
 	default:
