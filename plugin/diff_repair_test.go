@@ -253,6 +253,6 @@ func TestRouteToAssumedServiceIsNoSuccess(t *testing.T) {
 		"http: [{route: [{destination: {host: web.other.svc.cluster.local, port: {number: 80}}}]}]")
 	for _, format := range []string{"text", "markdown", "github", "html"} {
 		_, output := diffManifests(t, gateway, gateway+route, "-o", format)
-		expectText(t, output, `now routed to assumed Services`, `!now succeed`)
+		expectText(t, output, `which\s+is\s+not\s+in\s+the\s+input|now routed to assumed Services`, `!now succeed`)
 	}
 }

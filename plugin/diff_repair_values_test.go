@@ -59,6 +59,12 @@ const (
 	tlsHost       = "hosts: [{{ . }}], ports: [{number: 443, name: tls, protocol: TLS}]"
 )
 
+// schemaRequiring returns a schema for the entries of callers. Its other reference must not be followed.
+func schemaRequiring(field string) string {
+	return `{"properties": {"callers": {"items": {"$ref": "#/$defs/caller"}}, "tolerations": {"$ref": "other.json#/list"}},
+		"$defs": {"caller": {"required": ["` + field + `"]}}}`
+}
+
 func oneEnvironment(fields string) string {
 	return "fail-on: [lost, unreachable]\ndefault-environment: prod\nenvironments: {prod: {" + fields + "}}\n"
 }
@@ -232,7 +238,7 @@ func TestPatchEditsValues(t *testing.T) {
 			files: repository{
 				policy: listedPolicy("concat .Values.callers .Values.more", ruleForName), "chart/values.yaml": "callers: []\nmore: []\n",
 			},
-			advice: `probably through callers in pay.yaml.* callers in pay.yaml or into more`,
+			advice: `shop/pay \(Helm release pay\).* callers in pay.yaml or into more`,
 		},
 		"two lists of the only release": {
 			files: repository{
@@ -247,24 +253,68 @@ func TestPatchEditsValues(t *testing.T) {
 			files: repository{
 				"chart/templates/workload.yaml": strings.Replace(listedWorkload, "8080}", "8080}, {name: http-admin, port: 9000}", 1),
 			},
-			advice: `with cart in callers of pay.yaml, .* would also open`,
+			advice: `with cart in callers of pay.yaml, .* would also open other access, such as pay.shop:9000 to shop/cart`,
+		},
+		"the entry opens a metrics port": {
+			files: repository{
+				"chart/templates/workload.yaml": strings.Replace(listedWorkload, "8080}", "8080}, {name: http-metrics, port: 9000}", 1),
+			},
+			added: []string{"pay.yaml", "- cart"},
+		},
+		"a metrics port that the others do not reach": {
+			files: repository{
+				"chart/templates/workload.yaml": strings.Replace(listedWorkload, "8080}", "8080}, {name: http-metrics, port: 9000}", 1),
+				"mesh/deny.yaml": meshtest.Object("AuthorizationPolicy", "shop/no-metrics", "action: DENY",
+					"rules: [{from: [{source: {principals: [cluster.local/ns/shop/sa/web]}}], to: [{operation: {ports: ['9000']}}]}]"),
+			},
+			advice: `would also open other access, such as pay.shop:9000 to shop/cart`,
+		},
+		"another client's ticket": {
+			files: repository{
+				policy:     listedPolicy(".Values.callers", ruleForFields),
+				"pay.yaml": "callers:\n- {name: web, namespace: shop, ticket: SEC-7, approval: {id: 12}}\n",
+			},
+			advice: `callers in pay.yaml needs its own approval.id and ticket`,
+		},
+		"a field that the schema requires": {
+			files: repository{
+				policy:                     listedPolicy(".Values.callers", ruleForFields),
+				"pay.yaml":                 "callers:\n- {name: web, namespace: shop, reason: shows the orders}\n",
+				"chart/values.schema.json": schemaRequiring("reason"),
+			},
+			advice: `schema rejects the entry .* in callers in pay.yaml`,
+		},
+		"a schema that accepts the entry": {
+			files: repository{
+				policy:                     listedPolicy(".Values.callers", ruleForFields),
+				"pay.yaml":                 "callers:\n- {name: web, namespace: shop}\n",
+				"chart/values.schema.json": schemaRequiring("namespace"),
+			},
+			added: []string{"pay.yaml", "- {name: cart, namespace: shop}"},
+		},
+		"a list for all servers of the release": {
+			files: repository{
+				policy: listedPolicy(".Values.callers", ruleForName) + "---\n" +
+					strings.ReplaceAll(listedPolicy(".Values.callers", ruleForName), "{{ .Release.Name }}", "books-of-{{ .Release.Name }}x"),
+			},
+			advice: `callers in pay.yaml would also change AuthorizationPolicy books-of-payx`,
 		},
 		"the entry opens every namespace": {
-			files: repository{hosts: listedHosts("{{ . }}", tlsHost)}, url: external, advice: `egress in cart.yaml`,
+			files: repository{hosts: listedHosts("{{ . }}", tlsHost)}, url: external, advice: `no entry .* of release cart`,
 		},
 		"only whole namespaces": {
 			files: repository{
 				policy:     listedPolicy(".Values.callers", "from: [{source: {namespaces: [{{ . }}]}}]"),
 				"pay.yaml": "callers: [edge]\n", "web.yaml": "url: none\n",
 			},
-			advice: `pay.yaml`,
+			advice: `add a rule for cluster.local/ns/shop/sa/cart to .* \(Helm release pay\)`,
 		},
 		"no edit at all": {
 			files: repository{
 				policy:     listedPolicy(".Values.callers", ruleForFields+"\n    to: [{operation: {methods: [{{ .method }}]}}]"),
 				"pay.yaml": "url: none\ncallers: [{namespace: shop, name: web, method: GET}, {namespace: shop, name: job, method: PUT}]\n",
 			},
-			advice: `pay.yaml:2.*different limits`,
+			advice: `Helm release pay.*different limits`,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -342,4 +392,25 @@ func TestPatchBindsNoChartToANamespace(t *testing.T) {
 			}
 		})
 	}
+}
+
+// One Sidecar lacks hosts from two lists, and another failure has no repair.
+func TestPatchBesideAnotherFailure(t *testing.T) {
+	sidecar := "apiVersion: networking.istio.io/v1\nkind: Sidecar\nmetadata: {name: {{ .Release.Name }}}\n" +
+		"spec:\n  workloadSelector: {labels: {app: {{ .Release.Name }}}}\n  egress:\n  - hosts:\n    - istio-system/*\n" +
+		"    {{- range .Values.uses }}\n    - ./{{ . }}.shop.svc.cluster.local\n    {{- end }}\n" +
+		"    {{- range .Values.egress }}\n    - ./{{ . }}\n    {{- end }}\n"
+	before := sharedChart().with(repository{
+		"chart/templates/sidecar.yaml":  sidecar,
+		"chart/templates/hosts.yaml":    listedHosts("{{ . }}", tlsHost+", exportTo: [.]"),
+		"chart/templates/workload.yaml": strings.Replace(listedWorkload, `"}]}]`, `"}, {name: API_URL, value: "{{ .Values.api }}"}]}]`, 1),
+		"web.yaml":                      "url: http://pay\nuses: [pay]\n",
+	})
+	commitAll(t, before, before.with(repository{
+		"cart.yaml": "url: http://pay\napi: https://api.fraud.example\n",
+		"web.yaml":  before["web.yaml"] + "api: http://pay.shop.svc.cluster.local:81\n",
+	}))
+	_, report, _ := run(t, "diff", "--base", "HEAD^")
+	expectText(t, strings.Join(strings.Fields(report), " "), `adds pay to uses in cart.yaml`, `adds api.fraud.example to egress in cart.yaml`,
+		`adds cart to callers in pay.yaml`, `still does not pass, because of requests to pay.shop\.`, `!chart/templates/sidecar`)
 }

@@ -119,18 +119,3 @@ func (v *diffView) withGuessedNamespace(step nextStep) nextStep {
 	}
 	return step
 }
-
-// editsText describes the edits of a repair that has no patch, in one sentence for each resource.
-func editsText(fixes []result.Fix) string {
-	var sentences []string
-	for _, ofResource := range groupBy(fixes, func(fix result.Fix) string { return refName(fix.Object) }) {
-		var edits []string
-		for _, ofField := range groupBy(ofResource, func(fix result.Fix) string { return fix.Field }) {
-			combined := ofField[0]
-			combined.YAML = strings.Join(distinct(mapped(ofField, func(fix result.Fix) string { return strings.TrimSpace(fix.YAML) })), "\n")
-			edits = append(edits, editText(combined))
-		}
-		sentences = append(sentences, strings.Join(edits, ", and ")+".")
-	}
-	return strings.Join(sentences, " Also ")
-}

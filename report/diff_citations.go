@@ -25,6 +25,9 @@ func (v *diffView) citing(c *citations) *diffView {
 
 // located returns a resource with the locations of all environments of the finding, or with none until those are known.
 func (v *diffView) located(object result.Ref) result.Ref {
+	if release := v.Releases[object]; release != "" {
+		object.Source.File = "Helm release " + release
+	}
 	c := v.citations
 	source := object.Source
 	if c == nil || source.File == "" {

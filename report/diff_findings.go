@@ -67,6 +67,7 @@ type changeFinding struct {
 	isAlert      bool // it gives a passing check the label WARNING
 	hasExamples  bool // its headline cannot name every request
 	statesEdit   bool // its headline has a note, so it needs no cause
+	omitsCounts  bool // of the proxies, in its headline
 	lacksClients bool // nothing shows that its requests are sent
 	isAcceptable bool // the author probably has nothing to correct
 

@@ -27,6 +27,8 @@ func (v *diffView) outcome(notes []*changeFinding, isAlone bool) *changeFinding 
 	case slices.ContainsFunc(notes, func(note *changeFinding) bool { return note.isAlert }):
 		f.label = warningLabel
 		f.topic = "no new failures"
+	case slices.ContainsFunc(notes, func(note *changeFinding) bool { return note.kind == exposureNote }):
+		f.omitsCounts = changes == 0 && !hasOtherProxies // "No difference" would contradict the note
 	case changes == 0 && (isAlone || reason.IsSettled(v.Diff, reason.NoProxiesCode)):
 		f.label = ""
 		f.topic = cmp.Or(proxyCounts(v.Unaccepted()).sentences(), noDifference)

@@ -100,10 +100,7 @@ func (v *diffView) completeStep(step nextStep, f *changeFinding, isFirst bool) n
 	if isFirst {
 		step = v.withGuessedNamespace(v.withSaveAgain(step))
 	}
-	isRepaired := len(v.Repair) > 0 && f.label != textui.Incomplete
-	if isRepaired || isFirst && len(v.Repair) == 0 {
-		step = v.withRepair(step)
-	}
+	step = v.withRepair(step, f, isFirst)
 	step.text = effect.WithInputAdvice(step.text, v.InputSelection)
 	return step
 }

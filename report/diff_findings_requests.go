@@ -46,7 +46,10 @@ func (v *diffView) byCause(calls []*result.CallChange) [][]*result.CallChange {
 			keys[causeIDs(first)] = fmt.Sprint(v.editedFiles(same), first.After.Reason, len(formerClientsOf(same)) > 0)
 		}
 	}
-	return groupBy(calls, func(c *result.CallChange) string { return cmp.Or(keys[causeIDs(c)], causeIDs(c)) })
+	return groupBy(calls, func(c *result.CallChange) string {
+		isLeft := len(v.AfterRepair) > 0 && !c.IsRepaired // it needs its own next step
+		return fmt.Sprint(cmp.Or(keys[causeIDs(c)], causeIDs(c)), isLeft)
+	})
 }
 
 // requestProblems has one finding for each cause of failing requests, and of routes and dependencies that do not work.

@@ -82,7 +82,10 @@ func (v *diffView) newRouteNotes() (notes []*changeFinding) {
 	}
 	isStated := sets.New(mapped(stated, hostOfCall)...).Insert("*")
 	for _, w := range v.Warnings {
-		isStated.Insert(strings.Fields(strings.ReplaceAll(w.At, ",", " "))...)
+		for address := range strings.FieldsSeq(strings.ReplaceAll(w.At, ",", " ")) {
+			host, _, _ := strings.Cut(address, "/")
+			isStated.Insert(host)
+		}
 	}
 	isNew := func(c *result.CallChange) bool {
 		gainsRoute := c.Fate == result.CallElsewhere && !c.Rerouted() && !isReweighted(c)

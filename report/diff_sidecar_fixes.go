@@ -27,16 +27,16 @@ type sidecarFix struct {
 func (v *diffView) sidecarFixes() (fixes []sidecarFix) {
 	var imports []result.Fix
 	for _, c := range v.worstFirst(func(c *result.CallChange) bool { return len(c.MissingImports) > 0 }) {
-		imports = append(imports, c.MissingImports...)
+		isCovered := func(fix result.Fix) bool { return v.isRepaired(fix) && (c.IsRepaired || len(v.AfterRepair) == 0) }
+		imports = append(imports, slices.DeleteFunc(slices.Clone(c.MissingImports), isCovered)...)
 	}
 	for i := range v.Findings.New {
-		if f := &v.Findings.New[i]; len(f.Fix) > 0 && isImport(f.Fix[0]) {
+		if f := &v.Findings.New[i]; len(f.Fix) > 0 && isImport(f.Fix[0]) && !v.isRepaired(f.Fix[0]) {
 			imports = append(imports, f.Fix[0])
 		}
 	}
-	imports = slices.DeleteFunc(imports, v.isRepaired)
 	for _, ofSidecar := range groupBy(imports, func(fix result.Fix) string { return refName(fix.Object) }) {
-		combined := sidecarFix{sidecar: ofSidecar[0].Object}
+		combined := sidecarFix{sidecar: v.located(ofSidecar[0].Object)}
 		for _, ofListener := range groupBy(ofSidecar, func(fix result.Fix) string { return fix.Field }) {
 			entries := distinct(mapped(ofListener, func(fix result.Fix) string {
 				_, entry := splitImport(fix)

@@ -132,7 +132,7 @@ func (t *findingsText) cause(label, text string) {
 func (t *findingsText) printOutcomes(outcomes []*changeFinding) {
 	for _, f := range outcomes {
 		label, text := t.headline(f)
-		if len(t.views) == 1 && !f.isNoDifference() {
+		if len(t.views) == 1 && !f.isNoDifference() && !f.omitsCounts {
 			text = joinSentences(text, proxyCounts(f.view.Unaccepted()).sentences())
 		}
 		t.Headline(f.style(), label, text)

@@ -115,6 +115,9 @@ type CallChange struct {
 	HasGuessedNamespace bool `json:"-"`
 	// If an edited Sidecar is a cause, the egress hosts that the Sidecars of the known clients lack for this request.
 	MissingImports []Fix `json:"missingImports,omitempty"`
+	// IsRepaired is true if the request no longer fails with Diff.Repair. Otherwise, RepairNote can say why that omits the request.
+	IsRepaired bool   `json:"-"`
+	RepairNote string `json:"-"`
 	// ExcludedBySidecar is true if an egress host that starts with "~" excludes the host, so that no import can fix the request.
 	ExcludedBySidecar bool `json:"-"`
 	// For a potential failure, the proxies or files that would have recorded the request, if a client had sent it.

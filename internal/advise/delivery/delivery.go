@@ -121,6 +121,9 @@ type Options struct {
 
 	// Extent is how much of the repository is searched for other deployers.
 	Extent Extent
+	// Changed has the files of the change that a patch completes, and Causes those that make its requests fail.
+	// The paths start at the root of the repository. Both can be empty.
+	Changed, Causes []string
 	// DefaultExportTo is the mesh's defaultServiceExportTo.
 	DefaultExportTo []string
 

@@ -30,6 +30,33 @@ func imitations(items []any, samples []repair.Subject, wanted repair.Subject) (e
 	return appendDistinct(entries, shortened...), len(entries) > 0
 }
 
+// copiedFields returns the scalars of an entry's fields that do not come from its subject.
+func copiedFields(value any, subject repair.Subject) (paths []valuePath) {
+	valuePath{}.walk(value, func(at valuePath, field any) {
+		if len(at) == 0 || at[len(at)-1] == "name" || otherValue(field) == nil {
+			return
+		}
+		key, _ := at[len(at)-1].(string)
+		if _, found := (substitution{subject, subject}).apply(key, field, false); found == namesNothing {
+			paths = append(paths, at)
+		}
+	})
+	return paths
+}
+
+// otherValue returns a different scalar of the same type, or nil for anything else.
+func otherValue(value any) any {
+	switch value := value.(type) {
+	case string:
+		return value + "x"
+	case float64:
+		return value + 1
+	case bool:
+		return !value
+	}
+	return nil
+}
+
 // plainForms returns the usual ways to name a subject, the shortest first.
 func plainForms(s repair.Subject) (forms []any) {
 	switch {

@@ -4,11 +4,8 @@ import (
 	"maps"
 	"path"
 	"reflect"
-	"regexp"
 	"slices"
-	"strings"
 
-	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/lib/slashpath"
 	"github.com/mesh-audit/mesh-audit/internal/load/render"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/kustomize"
@@ -143,28 +140,19 @@ func (pl *placer) layersFor(r *helmRelease, list valuePath, namespace, added str
 	return layers
 }
 
-// valuesSource returns the place at which a user edits a list, which can be nil. It is zero if the release has no values of its own.
-func (pl *placer) valuesSource(r *helmRelease, list valuePath) result.Source {
-	layers := filter(pl.layersOf(r), func(l layer) bool { return !l.isShared && !l.isDefault })
-	if list != nil {
-		layers = append(pl.layersFor(r, list, "", ""), layers...)
+// fileOfList returns the release's own file that has the effective version of a list, or "". An edit of any other file
+// would have no effect, or would replace that list.
+func (pl *placer) fileOfList(r *helmRelease, list valuePath) string {
+	effective, _ := list.outermost().in(r.values).([]any)
+	for _, l := range slices.Backward(pl.layersOf(r)) {
+		written := list.outermost().in(l.values())
+		if written == nil {
+			continue
+		}
+		if len(effective) > 0 && !l.isShared && reflect.DeepEqual(written, any(effective)) {
+			return l.file.name
+		}
+		break
 	}
-	if len(layers) == 0 {
-		return result.Source{}
-	}
-	f := layers[0].file
-	at := result.Source{File: f.name}
-	if list == nil {
-		return at
-	}
-	outer := list.outermost()
-	key := regexp.MustCompile(`(?m)(?:^|[ {,"])` + regexp.QuoteMeta(outer[len(outer)-1:].String()) + `"?:`)
-	before, text := "", f.documents[layers[0].document]
-	for _, doc := range f.documents[:layers[0].document] {
-		before += doc.marker + doc.text
-	}
-	if found := key.FindStringIndex(text.text); found != nil {
-		at.Line = 1 + strings.Count(before+text.marker+text.text[:found[0]], "\n")
-	}
-	return at
+	return ""
 }

@@ -174,7 +174,7 @@ type candidateList struct {
 	entries  []any
 }
 
-// candidateLists returns the lists that might give a release a grant, the likeliest first. The grant can lack its subject.
+// candidateLists returns the lists that might give a release a grant, the likeliest first.
 func (pl *placer) candidateLists(t *task, r *helmRelease, wanted repair.Grant) (lists []*candidateList) {
 	byPath, hasEntries := map[string]*candidateList{}, map[string]bool{}
 	add := func(path valuePath, rank evidence, entries []any) {
@@ -258,7 +258,7 @@ func (r *helmRelease) takesListOf(other *helmRelease, path valuePath) bool {
 func (pl *placer) samplesOf(d *deployer, wanted repair.Grant) (samples []repair.Subject) {
 	objects := filter(pl.objectsOf(d), func(o *object) bool { return o.id.Kind == wanted.Kind })
 	for _, g := range pl.grantsOf(objects) {
-		hasSameShape := wanted.Subject == repair.Subject{} || (g.Name == "") == (wanted.Name == "")
+		hasSameShape := (g.Name == "") == (wanted.Name == "")
 		if hasSameShape && !slices.Contains(samples, g.Subject) {
 			samples = append(samples, g.Subject)
 		}

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/analyze/repair"
+	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
@@ -107,6 +109,15 @@ type trial struct {
 	gained []repair.Grant
 }
 
+// A listSearch is the result of trying the lists of a release for one grant.
+type listSearch struct {
+	working []trial // the first of each list
+	// affectsKind is true if an entry changed a resource of the wanted kind.
+	affectsKind bool
+	// nearMiss says why an entry that gives the grant cannot be used, as a clause. It can be empty.
+	nearMiss string
+}
+
 func (t trial) covers(wanted repair.Grant) bool {
 	return slices.ContainsFunc(t.gained, func(g repair.Grant) bool { return g.Covers(wanted) })
 }
@@ -139,16 +150,20 @@ func (pl *placer) findEntries(ctx context.Context, t *task, r *helmRelease, know
 	for _, g := range t.wanted {
 		i := slices.IndexFunc(known, func(other trial) bool { return other.covers(g) })
 		if i < 0 {
-			working, likeliest := pl.tryLists(ctx, t, r, g, allowed)
-			if len(working) != 1 {
-				t.reason, t.isListed = pl.whyNoEntry(r, working, likeliest), likeliest != nil
+			found := pl.tryLists(ctx, t, r, g, allowed)
+			if len(found.working) != 1 {
+				t.reason, t.isListed = pl.whyNoEntry(r, found), found.affectsKind
 				return known
 			}
-			i, known = len(known), append(known, working[0])
+			i, known = len(known), append(known, found.working[0])
 		}
 		entries = append(entries, known[i].entry)
 	}
 	t.isListed = true
+	if byList := entriesByList(entries); len(byList) > len(t.edits) { // a report names one list for each edit
+		t.reason = fmt.Sprintf("the edit needs entries in both %s and %s", byList[0][0].list, byList[1][0].list)
+		return known
+	}
 	var methods []method
 	layers := pl.layersFor(r, entries[0].list, t.edits[0].Object.Namespace, describeEntries(entries))
 	for _, l := range layers {
@@ -166,19 +181,17 @@ func (pl *placer) findEntries(ctx context.Context, t *task, r *helmRelease, know
 	t.deployer, t.entries, t.allowed, t.methods = r.deployer, entries, allowed, append(methods, t.methods...)
 	t.reason = fmt.Sprintf("a new entry of %s would not change only this release and environment", pl.describeList(r, entries[0].list))
 	if len(layers) == 0 {
-		t.reason = fmt.Sprintf("%s comes from a ConfigMap, a parameter or values that other releases share", entries[0].list)
+		t.reason = fmt.Sprintf("%s comes from a ConfigMap, a generator, a parameter or values that other releases share", entries[0].list)
 	}
 	return known
 }
 
-// tryLists returns the first entry of each list that gives a release one grant, and nothing unwanted. likeliest can be nil.
-func (pl *placer) tryLists(ctx context.Context, t *task, r *helmRelease, g repair.Grant, allowed []repair.Grant) (
-	working []trial, likeliest valuePath,
-) {
+// tryLists looks for the entries that give a release one grant, and nothing unwanted.
+func (pl *placer) tryLists(ctx context.Context, t *task, r *helmRelease, g repair.Grant, allowed []repair.Grant) (found listSearch) {
 	before, _ := pl.renderWith(ctx, r, nil) // releaseFor has rendered it
 	trials := 0
 	for _, list := range pl.candidateLists(t, r, g) {
-		if slices.ContainsFunc(working, func(other trial) bool { return other.list.isBelow(list.path) }) {
+		if slices.ContainsFunc(found.working, func(other trial) bool { return other.list.isBelow(list.path) }) {
 			continue // a copy of the enclosing item is only a longer form of that entry
 		}
 		for _, value := range list.entries[:min(len(list.entries), maxTrials-trials)] {
@@ -191,29 +204,74 @@ func (pl *placer) tryLists(ctx context.Context, t *task, r *helmRelease, g repai
 			if list.evidence == withoutEntries && !affectsKind {
 				break
 			}
-			if likeliest == nil && affectsKind {
-				likeliest = list.path
+			found.affectsKind = found.affectsKind || affectsKind
+			if !isRendered || !isAddition || !next.covers(g) {
+				continue
 			}
-			if isRendered && isAddition && next.covers(g) && repair.AreAllWanted(gained, allowed) {
-				working = append(working, next)
-				break
+			if !repair.AreAllWanted(gained, allowed) {
+				found.nearMiss = cmp.Or(found.nearMiss, pl.describeSideEffect(t, r, list.path, before, after))
+				continue
 			}
+			if missing := pl.whyIncomplete(ctx, r, next, g.Subject, before); missing != "" {
+				found.nearMiss = missing // a shorter form would lack the fields that the others have
+			} else {
+				found.working = append(found.working, next)
+			}
+			break
 		}
 	}
-	return working, likeliest
+	return found
+}
+
+// describeSideEffect names the other resources that an entry changes. It returns "" if there are none.
+func (pl *placer) describeSideEffect(t *task, r *helmRelease, list valuePath, before, after []*object) string {
+	var others []string
+	for _, o := range after {
+		isKept := slices.ContainsFunc(before, func(old *object) bool { return bytes.Equal(old.document.Text, o.document.Text) })
+		if !isKept && t.existing != nil && (o.id.Kind != t.Object.Kind || !mightRenderAs(o.id.Name, t.Object.Name)) {
+			others = append(others, o.id.Kind+" "+o.id.Name)
+		}
+	}
+	if len(others) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("an entry in %s would also change %s", pl.describeList(r, list), examples(others))
+}
+
+// whyIncomplete returns a clause if only the author can complete an entry, or "".
+// A copied field that has no effect on access, such as a ticket or an approver, describes the entry that it was copied from.
+func (pl *placer) whyIncomplete(ctx context.Context, r *helmRelease, working trial, wanted repair.Subject, before []*object) string {
+	var unused []string
+	for _, field := range copiedFields(working.value, wanted) {
+		after, isRendered := pl.renderWith(ctx, r, &entry{working.list, field.update(working.value, otherValue)})
+		if gained, _ := pl.gainsBetween(before, after); isRendered && slices.Equal(gained, working.gained) {
+			unused = lists.AppendNew(unused, field.outermost().String())
+		}
+	}
+	list := pl.describeList(r, working.list)
+	if len(unused) > 0 {
+		return fmt.Sprintf("the new entry of %s needs its own %s", list, strings.Join(unused, " and "))
+	}
+	values, _ := working.addTo(nil, r.values).(map[string]any)
+	if r.SchemaRejects(ctx, pl.Pool, values) {
+		return fmt.Sprintf("the chart's schema rejects the entry %s in %s, which might need more fields", repair.Flow(working.value), list)
+	}
+	return ""
 }
 
 func (pl *placer) describeList(r *helmRelease, list valuePath) string {
-	return strings.TrimSuffix(list.String()+" in "+pl.valuesSource(r, list).File, " in ")
+	return strings.TrimSuffix(list.String()+" in "+pl.fileOfList(r, list), " in ")
 }
 
 // whyNoEntry returns a clause, or "" if no list seems to have an effect on the resource.
-func (pl *placer) whyNoEntry(r *helmRelease, working []trial, likeliest valuePath) string {
+func (pl *placer) whyNoEntry(r *helmRelease, found listSearch) string {
 	switch {
-	case len(working) > 1:
-		return fmt.Sprintf("the entry could go into %s or into %s", pl.describeList(r, working[0].list), working[1].list)
-	case likeliest != nil:
-		return fmt.Sprintf("no entry that was tried in %s adds exactly that access", pl.describeList(r, likeliest))
+	case len(found.working) > 1:
+		return fmt.Sprintf("the entry could go into %s or into %s", pl.describeList(r, found.working[0].list), found.working[1].list)
+	case found.nearMiss != "":
+		return found.nearMiss
+	case found.affectsKind:
+		return "no entry that was tried in the values of release " + r.Name + " adds exactly that access"
 	}
 	return ""
 }
@@ -256,28 +314,19 @@ func (p *placement) editsValues() bool {
 	return p.methods[0].kind == editValue || p.methods[0].kind == addEntries
 }
 
-// ValuesOf returns the place in a release's values at which a user changes a resource of a chart, and the likeliest key.
-// It returns a zero source if the resource's own file is that place: no other release uses it, and no list seems to affect it.
-func (r *Repository) ValuesOf(ctx context.Context, environment string, e repair.Edit) (at result.Source, key string) {
+// ReleaseOf returns the name of the release that renders a resource, or "".
+// isShared is true if its template also renders other resources, in that release or another one.
+func (r *Repository) ReleaseOf(ctx context.Context, environment string, resource result.Ref) (name string, isShared bool) {
 	pl := r.placer
-	t := pl.tasksFor(&Repair{Environment: environment}, []repair.Edit{e})[0]
+	t := pl.tasksFor(&Repair{Environment: environment}, []repair.Edit{{Fix: result.Fix{Object: resource, Field: "spec"}}})[0]
 	own := pl.releaseFor(ctx, t)
 	if own == nil {
-		return at, ""
-	}
-	wanted := cmp.Or(append(pl.wantedBy(t), repair.Grant{Kind: e.Object.Kind})...)
-	var list valuePath
-	if lists := pl.candidateLists(t, own, wanted); len(lists) > 0 && lists[0].evidence != withoutEntries {
-		list = lists[0].path
+		return "", false
 	}
 	isInEnvironment := func(other *deployer) bool { return other.view == own.deployer.view }
-	isShared := t.existing != nil && slices.ContainsFunc(pl.sharers(own.deployer, t.existing.path), isInEnvironment)
-	if list == nil && !isShared {
-		return at, ""
+	isSibling := func(o *object) bool {
+		return o != t.existing && o.id.Kind == resource.Kind && o.document.Source == t.existing.document.Source
 	}
-	at = pl.valuesSource(own, list)
-	if c := own.deployer.Controller; at.File == "" && c != nil {
-		at = c.Source
-	}
-	return at, list.String()
+	hasOtherRelease := slices.ContainsFunc(pl.sharers(own.deployer, t.existing.path), isInEnvironment)
+	return own.Name, hasOtherRelease || slices.ContainsFunc(pl.objectsOf(own.deployer), isSibling)
 }

@@ -21,6 +21,8 @@ type Pair struct {
 	HookJobs  []string            // see render.Summary.HookJobs
 	EarlyJobs []render.EarlyJob   // see render.Summary.EarlyJobs
 	Unused    []render.UnusedFile // see render.Account
+	// ChangedFiles is as in render.Settings. It can be nil.
+	ChangedFiles func() ([]string, error)
 	// GeneratorEdits lists the changed files of two Git revisions with --render.
 	GeneratorEdits []string
 	Replacements   []effect.Replacement // see render.Change.Replacements

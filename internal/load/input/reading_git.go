@@ -133,6 +133,9 @@ func (c *comparison) readTree(ctx context.Context, r *reading) (*reading, error)
 	}
 	from.Rendering.Submodules = r.submodules
 	from.Rendering.ChangedFiles = c.changedFiles(ctx)
+	if !isBase {
+		c.found.ChangedFiles = from.Rendering.ChangedFiles
+	}
 	from.Rendering.Downloads, from.Rendering.CacheDir = c.Rendering.Downloads, c.Rendering.CacheDir
 	c.shareHosts(&from.Rendering, isBase)
 	from.Cache = c.cache

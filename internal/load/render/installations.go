@@ -3,6 +3,7 @@ package render
 import (
 	"cmp"
 	"context"
+	"maps"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load/render/helm"
@@ -12,6 +13,7 @@ import (
 
 // An Installation is a rendered Helm release that can be rendered again by itself.
 type Installation struct {
+	Name  string
 	Chart string // its name
 	// ValuesFiles are the whole files with its values, lowest precedence first.
 	ValuesFiles []source.Path
@@ -23,7 +25,9 @@ type Installation struct {
 func (s *step) renderedInstallations() (list []Installation) {
 	for _, in := range s.installations {
 		if in.isRendered {
-			list = append(list, Installation{Chart: in.ref.Name, ValuesFiles: in.valuesFiles, Dir: in.location, request: in.Request})
+			list = append(list, Installation{
+				Name: in.Request.Name, Chart: in.ref.Name, ValuesFiles: in.valuesFiles, Dir: in.location, request: in.Request,
+			})
 		}
 	}
 	return list
@@ -52,4 +56,23 @@ func (in *Installation) Render(ctx context.Context, pool *sandbox.Pool, values m
 		out.Documents[i].Namespace = cmp.Or(out.Documents[i].Namespace, request.Namespace)
 	}
 	return out.Documents, err
+}
+
+// SchemaRejects reports whether more values add a violation of the chart's schema, so that Helm would not install the release.
+func (in *Installation) SchemaRejects(ctx context.Context, pool *sandbox.Pool, values map[string]any) bool {
+	request := in.request
+	request.ChecksSchema = true
+	request.CacheDir = ""
+	if text, err := in.Dir.Join(helm.SchemaFile).Read(); err == nil && len(request.Chart.Files) > 0 { // see DropUnusedFiles
+		request.Chart = new(*request.Chart)
+		request.Chart.Files = maps.Clone(request.Chart.Files)
+		request.Chart.Files[helm.SchemaFile] = text
+	}
+	if !request.Chart.MayHaveSchema() {
+		return false
+	}
+	before, _ := helm.Render(ctx, pool, &request, result.Source{}) // the count does not depend on the templates
+	request.Values.Merge(values)
+	after, _ := helm.Render(ctx, pool, &request, result.Source{})
+	return after.SchemaErrors > before.SchemaErrors
 }

@@ -34,6 +34,8 @@ type engineOutput struct {
 	Failure   *TemplateError // if set, Templates is incomplete
 	Facts     ChartFacts
 	Storable  bool // it contains neither the release's values nor those of a Secret
+
+	SchemaErrors int
 }
 
 type renderedTemplate struct {
@@ -86,6 +88,9 @@ func runEngine(r *Request) (out engineOutput, err error) {
 		return out, err
 	}
 	coalesced, _ := top["Values"].(common.Values)
+	if r.ChecksSchema {
+		out.SchemaErrors = schemaErrors(chart, coalesced)
+	}
 	names := map[string]string{}
 	out.inspect(chart, "", coalesced, names)
 	texts, failure := renderTemplates(chart, top, nil)

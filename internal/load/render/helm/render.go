@@ -20,6 +20,7 @@ type Request struct {
 	IsUpgrade       bool
 	IsPatched       bool // a patch can refer to the schema of a CustomResourceDefinition, so schemas are kept
 	KeepsSecrets    bool `json:",omitempty"` // the output has the values of Secrets, and is not cached
+	ChecksSchema    bool `json:",omitempty"` // see Output.SchemaErrors
 	KubeVersion     string
 	APIVersions     []string
 	// ValuesIncomplete makes a template error affect only that template, as it does when a dependency is missing.
@@ -57,6 +58,8 @@ var separator = regexp.MustCompile(`(?m)^---([^\s-])`)
 type Output struct {
 	Documents []source.Document
 	Missing   []Dependency // omitted
+	// SchemaErrors counts the violations of the schemas of the chart and its dependencies, if the request asks for that.
+	SchemaErrors int
 	ChartFacts
 }
 
@@ -93,7 +96,7 @@ func Render(ctx context.Context, pool *sandbox.Pool, r *Request, declared result
 		}
 		all = append(all, docs...)
 	}
-	return &Output{all, out.Missing, out.Facts}, err
+	return &Output{all, out.Missing, out.SchemaErrors, out.Facts}, err
 }
 
 // splitOutput splits the output of one template into documents.
