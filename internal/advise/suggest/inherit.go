@@ -36,6 +36,7 @@ func (dr *drafter) freshEntries(listener listenerOf) map[entry]bool {
 	t := listener.target
 	whole := &draft{target: t, clients: t.clients, needs: dr.needsOfTarget(t)}
 	entries := map[entry]bool{}
+	var added []entry
 	for _, exact := range []bool{false, true} {
 		l := dr.newHostList(t)
 		l.limits = []entry{{"*", "*"}}
@@ -43,9 +44,31 @@ func (dr *drafter) freshEntries(listener listenerOf) map[entry]bool {
 		for text := range l.lines {
 			entries[l.parse(text)] = true
 		}
+		if !exact {
+			added = addedWildcards(t.applied, listener.index, l)
+		}
+	}
+	for _, e := range added {
+		delete(entries, e)
 	}
 	dr.fresh[listener] = entries
 	return entries
+}
+
+// addedWildcards returns "namespace/*" for each namespace of which a listener names a host that a fresh list does not.
+// A generated wildcard replaces such hosts, so one that is listed beside them was added by hand.
+func addedWildcards(s *sidecar, index int, fresh *hostList) (added []entry) {
+	listeners := s.Spec.GetEgress()
+	if index >= len(listeners) {
+		return nil
+	}
+	for _, text := range listeners[index].GetHosts() {
+		_, isFresh := fresh.lines[text]
+		if e := fresh.parse(text); e.host != "*" && !isFresh {
+			added = append(added, entry{e.namespace, "*"})
+		}
+	}
+	return added
 }
 
 // endedNeeds returns the hosts that a draft's clients used so long ago that no other evidence has them.

@@ -21,6 +21,9 @@ func TestWorkloadSidecarsInherit(t *testing.T) {
 		"a host that was added":     {"api/a.api@, api/b.api@, api/c.api@", calls, "api/a.api@ api/c.api@"},
 		"a wildcard that was added": {"api/*", calls, "api/*"},
 		"a generated wildcard":      {"ops/*", halfOfOps, "ops/e.ops@"},
+		"a wildcard that was added for a mostly needed namespace": {
+			"ops/*, ops/a.ops@", halfOfOps, "ops/*",
+		},
 		"a host that was added before its namespace was mostly needed": {
 			"ops/a.ops@, ops/b.ops@, ops/c.ops@, ops/d.ops@, ops/e.ops@, ops/j.ops@", halfOfOps, "ops/e.ops@ ops/j.ops@",
 		},
