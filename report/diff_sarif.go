@@ -66,6 +66,7 @@ func DiffSARIF(out io.Writer, d *result.Diff, version string, places Places) err
 		complete = complete && len(unreadOf(e.Diagnostics, e.Gaps)) == 0
 	}
 	invocation := sarif.NewInvocation().WithExecutionSuccessful(complete)
+	noteSimulated(invocation, d.Simulated)
 	results, lint := annotationsOf(d, places)
 	lintResults(run, invocation, lint, places)
 	left := 0

@@ -35,6 +35,7 @@ func LintSARIF(out io.Writer, l *result.Lint, version string, places Places) err
 	lintRules(run, l.Rules)
 	unread := unreadOf(l.Diagnostics, l.Gaps)
 	invocation := sarif.NewInvocation().WithExecutionSuccessful(len(unread) == 0)
+	noteSimulated(invocation, l.Simulated)
 	for i := range unread {
 		invocation.AddToolExecutionNotification(sarif.NewNotification().WithLevel("error").WithMessage(sarif.NewTextMessage(Clean(unread[i].line()))))
 	}
@@ -99,7 +100,7 @@ func (a *annotations) lint(list []result.Finding, places Places) {
 
 // LintJUnit writes a test case for each rule: it fails with each of its findings.
 func LintJUnit(out io.Writer, l *result.Lint) error {
-	suite := junit.Testsuite{Name: "mesh-audit lint", Time: "0"}
+	suite := newSuite("mesh-audit lint", l.Simulated)
 	for _, r := range l.Rules {
 		name, found := r.ID+" "+r.Name, false
 		for i := range l.Findings {

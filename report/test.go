@@ -85,7 +85,7 @@ func becauseText(c *result.Cause) string {
 
 // TestJUnit writes a test case for each call; one that cannot be judged is skipped.
 func TestJUnit(out io.Writer, t *result.TestReport) error {
-	suite := junit.Testsuite{Name: "mesh-audit test", Time: "0"}
+	suite := newSuite("mesh-audit test", t.Simulated)
 	for i := range t.Tests {
 		c := &t.Tests[i]
 		one := junit.Testcase{Name: Clean(c.Name), Classname: Clean(c.Source.File), Time: "0"}

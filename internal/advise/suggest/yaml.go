@@ -39,7 +39,11 @@ func (r *Report) WriteYAML(w io.Writer) error {
 	for _, setting := range r.NewLogSettings() {
 		documents = append(documents, setting.YAML)
 	}
-	_, err := io.WriteString(w, r.Comments().Header()+strings.Join(documents, "---\n"))
+	header := r.Comments().Header()
+	if len(r.Simulated) > 0 {
+		header += "# Simulated: " + textui.Clean(strings.Join(r.Simulated, " ")) + "\n"
+	}
+	_, err := io.WriteString(w, header+strings.Join(documents, "---\n"))
 	return err
 }
 
