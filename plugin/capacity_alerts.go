@@ -81,7 +81,13 @@ func printAlerts(ctx context.Context, g *global, f *inputFlags, output string, f
 	if output == "json" {
 		write = report.DocumentJSON
 	}
-	if err := write(g.streams.Out, capacity.AlertsWith(c, labels)); err != nil {
+	if text := g.header.SimulatedText(); text != "" && output != "json" {
+		_, err = fmt.Fprintln(g.streams.Out, "# Simulated:", report.Clean(text))
+	}
+	if err == nil {
+		err = write(g.streams.Out, capacity.AlertsWith(c, labels))
+	}
+	if err != nil {
 		return unreadError(fmt.Errorf("cannot write the alerts: %w", err))
 	}
 	return unreadStatus(in, c.Gaps)
