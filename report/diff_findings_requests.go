@@ -47,7 +47,7 @@ func (v *diffView) byCause(calls []*result.CallChange) [][]*result.CallChange {
 		}
 	}
 	return groupBy(calls, func(c *result.CallChange) string {
-		isLeft := len(v.AfterRepair) > 0 && !c.IsRepaired // it needs its own next step
+		isLeft := len(v.AfterRepair) > 0 && isLeftByRepair(c) // it needs its own next step
 		return fmt.Sprint(cmp.Or(keys[causeIDs(c)], causeIDs(c)), isLeft)
 	})
 }

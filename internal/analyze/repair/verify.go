@@ -34,6 +34,9 @@ func (a access) compare(other access) int {
 
 // failure identifies a need in any report. Example clients can differ between reports, so it omits them.
 func (n *Need) failure() access {
+	if n.isToUnlistedHosts() { // its port is only an example
+		return access{host: "*"}
+	}
 	if !n.isKnown || n.From.Kind == result.Router {
 		return access{host: n.Host, port: n.Call.Port}
 	}
@@ -81,6 +84,8 @@ type Effect struct {
 	Repaired []*result.CallChange // of Trial.Before
 	Failing  []string             // the hosts to which requests still fail
 	Notes    []string             // in addition to those of the proposal
+	// BlocksUnlisted is true if REGISTRY_ONLY still blocks the hosts that nothing names. Failing omits them.
+	BlocksUnlisted bool
 }
 
 // Verify returns an error, whose text is a clause, unless the proposal's own requests work, and nothing else opens or breaks.
@@ -102,9 +107,12 @@ func (p *Proposal) Verify(ctx context.Context, trial Trial) (effect Effect, err 
 	}
 	for _, need := range before {
 		stillFails := func(other Need) bool { return other.CallChange == need.CallChange && failing.Has(other.failure()) }
-		if slices.ContainsFunc(before, stillFails) {
+		switch {
+		case slices.ContainsFunc(before, stillFails) && need.isToUnlistedHosts():
+			effect.BlocksUnlisted = true
+		case slices.ContainsFunc(before, stillFails):
 			effect.Failing = lists.AppendNew(effect.Failing, naming.ShortName(need.Host))
-		} else {
+		default:
 			effect.Repaired = lists.AppendNew(effect.Repaired, need.CallChange)
 		}
 	}
