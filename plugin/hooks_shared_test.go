@@ -91,6 +91,7 @@ func TestHookWithoutSidecarSharesAVariable(t *testing.T) {
 		base := release("A=1", "A=1")
 		expectPullRequest(t, events+", both gain it", passes, base, release(url, url))
 		expectPullRequest(t, events+", only the Job", breaks, base, release("A=1", url))
+		expectPullRequest(t, events+", the Job's own variable", breaks, base, release(url, "TARGET_URL=http://db"))
 		output := expectPullRequest(t, events+", it fails for both", breaks, base, release(wrongPort, wrongPort))
 		if strings.Contains(output, "shop/migrate") {
 			t.Errorf("the report names the Job:\n%s", output)

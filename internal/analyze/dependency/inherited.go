@@ -7,7 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 )
 
-// Inherited returns the addresses that a Job gains in a new setting, together with another application.
+// Inherited returns the addresses that a Job gains in a new setting, if another application gains them in the same setting.
 // Charts often give every container the same variables, so such an address does not show that the Job uses it.
 // A setting is not new if a removed setting had another host with the same port, because it was then probably renamed.
 func Inherited(base, head *Index, isJob func(Client) bool) (inherited []Record) {
@@ -18,16 +18,21 @@ func Inherited(base, head *Index, isJob func(Client) bool) (inherited []Record) 
 	}
 	settingOf := func(r *Record) setting { return setting{Client{Namespace: r.Client.Namespace}, r.use.setting} }
 	portOf := func(r *Record) destination { return destination{Client{Namespace: r.Client.Namespace}, "", r.Port} }
+	type assignment struct {
+		destination
+		setting int
+	}
+	assignmentOf := func(r *Record) assignment { return assignment{nameInNamespace(r), r.use.setting} }
 	isNew := newSince(base, head)
 	var ofJobs []*Record
-	ofOthers, kept, settings := sets.New[destination](), sets.New[destination](), sets.New[setting]()
+	ofOthers, kept, settings := sets.New[assignment](), sets.New[destination](), sets.New[setting]()
 	for _, r := range appendPointers(nil, head.NamedOrShared()) {
 		if isJob(r.Client) {
 			ofJobs = append(ofJobs, r)
 			kept.Insert(nameInNamespace(r))
 			settings.Insert(settingOf(r))
 		} else if isNew(*r) {
-			ofOthers.Insert(nameInNamespace(r))
+			ofOthers.Insert(assignmentOf(r))
 		}
 	}
 	replaced, moved := sets.New[setting](), sets.New[destination]()
@@ -42,7 +47,7 @@ func Inherited(base, head *Index, isJob func(Client) bool) (inherited []Record) 
 	}
 	for _, r := range ofJobs {
 		isNewSetting := !replaced.Has(settingOf(r)) && !moved.Has(portOf(r))
-		if isNewSetting && ofOthers.Has(nameInNamespace(r)) && isNew(*r) {
+		if isNewSetting && ofOthers.Has(assignmentOf(r)) && isNew(*r) {
 			inherited = append(inherited, *r)
 		}
 	}
