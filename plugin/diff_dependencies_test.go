@@ -181,6 +181,14 @@ func TestChangedLinkIsNoDependency(t *testing.T) {
 		"bundled": change("VITE_API_URL", passes), "part of a word": change("WHATSAPP_URL", breaks),
 		"invitations": change("INVITE_URL", breaks),
 		"help desk":   change("HELPDESK_API_URL", breaks), "not at the end": change("SUPPORT_API_URL", breaks),
+		"plural": change("FOOTER_LINKS", passes), "notice": change("PRIVACY_NOTICE_URL", passes), "form": change("SUPPORT_FORM_URL", passes),
+		"platform": change("SUPPORT_PLATFORM_URL", breaks),
+		"a page's WebSocket": {
+			closedShop, appWithEnv("shop/web", "A=1"), appWithEnv("shop/web", "VITE_WS_URL=wss://live.edge.example"), passes,
+		},
+		"a server's WebSocket": {
+			closedShop, appWithEnv("shop/web", "A=1"), appWithEnv("shop/web", "SUPPORT_URL=wss://live.edge.example"), breaks,
+		},
 		"not HTTP": {
 			closedShop + entryFor("a.example.net", "5432"),
 			appWithEnv("shop/web", "SUPPORT_URL=postgres://a.example.net/x"),

@@ -11,20 +11,22 @@ var (
 	browserPrefixes = []string{"react_app_", "vite_"}
 	// linkWords end the name of a link. Only linkSuffixes can follow them.
 	linkWords = []string{
-		"link", "docs", "documentation", "help", "support", "homepage", "website", "logo", "privacy", "cdn", "unsubscribe", "runbook",
+		"link", "links", "docs", "documentation", "help", "support", "homepage", "website", "logo", "privacy", "cdn", "unsubscribe", "runbook",
 		"terms", "terms_of_service", "terms_of_use", "terms_and_conditions", "avatar", "canonical", "asset_host",
 		"frontend_url", "external_url", "external-url", "root_url", "site_url", "app_url", "assets_url", "static_url",
 		"success_url", "cancel_url", "return_url", "reset_url", "login_url", "signup_url", "dashboard_url", "portal_url",
 		"repository_url", "icon_url", "image_url",
 	}
-	linkSuffixes = []string{"url", "uri", "href", "base", "host", "domain", "page", "site", "center", "policy", "pattern", "template"}
+	linkSuffixes = []string{
+		"url", "urls", "uri", "href", "base", "host", "domain", "page", "site", "center", "policy", "notice", "form", "pattern", "template",
+	}
 )
 
 // namesLink reports whether the name of a setting, as it is written, ends with a whole word for a link.
 // That is so for HELP_URL and companyLogoUrl, but not for HELPDESK_URL, SUPPORT_API_URL or WHATSAPP_URL.
 func namesLink(name string) bool {
 	lower := lowerASCII(name)
-	if slices.ContainsFunc(browserPrefixes, func(prefix string) bool { return strings.HasPrefix(lower, prefix) }) {
+	if isBundled(lower) {
 		return true
 	}
 	endsWithWord := func(word string) bool {
@@ -41,6 +43,11 @@ func namesLink(name string) bool {
 		}
 		lower = strings.TrimSuffix(lower, linkSuffixes[i])
 	}
+}
+
+// isBundled reports whether a lowercase setting is compiled into a web page.
+func isBundled(setting string) bool {
+	return slices.ContainsFunc(browserPrefixes, func(prefix string) bool { return strings.HasPrefix(setting, prefix) })
 }
 
 func startsWord(name string, offset int) bool {
