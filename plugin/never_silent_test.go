@@ -165,6 +165,18 @@ func TestPassingTrialKeepsItsWarnings(t *testing.T) {
 	}
 }
 
+func TestWarningOfATrialNamesItsFile(t *testing.T) {
+	apps := meshtest.Namespaces("shop") + appWithService("shop/web") + appWithService("shop/cart")
+	withMode := func(mode string) repository {
+		policy := "{{- if .Values.policy }}\n" + meshtest.Object("PeerAuthentication", "shop/default", "mtls: {mode: "+mode+"}") + "{{- end }}\n"
+		return chartWith("policy: false", apps+policy).with(repository{"chart/values-prod.yaml": "policy: true"})
+	}
+	commitAll(t, withMode("STRICT"), withMode("PERMISSIVE"))
+	if isReviewed, output := needsReview(t, "HEAD^", "-f", ".", "-R"); !isReviewed || !strings.Contains(output, " is opened (chart/") {
+		t.Errorf("review=%t, want a warning with its file:\n%s", isReviewed, output)
+	}
+}
+
 func TestRemovedOptOutAddsNoSidecar(t *testing.T) {
 	apps := appWithService("shop/web") + appWithService("metrics/agent")
 	base := manifestFile(t, apps+meshtest.Namespace("metrics", "istio-injection: disabled"))

@@ -128,6 +128,7 @@ func (v *diffView) warningNotes() (notes []*changeFinding) {
 			note.subjects = []string{w.At}
 		case w.Code == result.WarnInTrial:
 			note.label = ""
+			note.text = strings.TrimSuffix(w.Text, ".") // its location can follow
 			note.isAlert = true
 		case w.Code != "": // it names its resource
 			note.places = nil
