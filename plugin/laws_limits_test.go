@@ -268,7 +268,7 @@ func TestAdviceForChanges(t *testing.T) {
 		},
 		{ // istiod ignores one of two TLS servers with the same host
 			name: "renamed TLS Gateway", base: egressFeature, head: strings.ReplaceAll(egressFeature, "outbound", "outer"),
-			pattern: "No safe order was found", absent: "Suggested order",
+			pattern: "No safe order was found", absent: "Suggested order", flags: []string{"--all"},
 		},
 		{
 			name: "pods before their route", head: newPods + replacedOnce(t, canaryFeature, "v2", "v3"),
