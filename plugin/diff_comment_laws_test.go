@@ -183,7 +183,7 @@ var (
 	filesOfLine    = regexp.MustCompile(` \((dev|prod|staging)/[^)]*\)$`)
 	outageClaim    = regexp.MustCompile(`requests to (\S+) \(used by (\S+)\) will fail:? \(?(\d+)`)
 	accessClaim    = regexp.MustCompile(`ccess to (.+) is opened to (books/\w+(?:, books/\w+)*)(, now allowed: GET /status)?`)
-	reroutingClaim = regexp.MustCompile(`equests to (\S+)(?: with header (\S+: \S+))? will go to a different service: ([^:]+)`)
+	reroutingClaim = regexp.MustCompile(`equests to (\S+)(?: with a header such as (\S+: \S+))? will go to a different service: ([^:]+)`)
 )
 
 // checkStatementsAreTrue traces the requests of each statement again with explain, for each client that it names.

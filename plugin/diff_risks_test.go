@@ -52,6 +52,7 @@ func TestFirstRouteFromOutside(t *testing.T) {
 	route, site := routeFromOutside("data/stock", "stock.example.com", "stock"), routeFromOutside("shop/site", "www.example.com", "web")
 	withPath := strings.Replace(site, "http: [",
 		"http: [{match: [{uri: {prefix: /stock}}], route: [{destination: {host: stock.data.svc.cluster.local}}]}, ", 1)
+	withPattern := strings.Replace(withPath, "prefix: /stock", "regex: '/v[0-9]+/stock'", 1)
 	alias := meshtest.Object("Service", "data/stock-v2", "selector: {app: stock}, ports: [{name: http, port: 80}]")
 	tokens := meshtest.Object("RequestAuthentication", "data/stock", "jwtRules: [{issuer: login, jwksUri: 'https://login.example.com/keys'}]")
 	const withToken = "{from: [{source: {requestPrincipals: ['*']}}]}"
@@ -71,6 +72,7 @@ func TestFirstRouteFromOutside(t *testing.T) {
 		"Gateway gains the host": {gatewayWithHosts("LoadBalancer", "www.example.com") + route, gateway + route, open},
 		"gateway is exposed":     {internal + route, gateway + route, open},
 		"path of another host":   {gateway + site, gateway + withPath, `^data/stock .*without a token, at www.example.com/stock\.$`},
+		"regular expression":     {gateway + site, gateway + withPattern, `token, at www.example.com for paths such as /v\d+/stock\.$`},
 		"load balancer":          {"", balancer, `^data/stock-lb .*at its own load balancer`},
 		"token":                  {gateway + needsToken, gateway + needsToken + route, `cluster, only with a token, at`},
 		"token for most paths":   {gateway + healthIsOpen, gateway + healthIsOpen + route, `only some requests need a token \(not /healthz\)`},

@@ -30,6 +30,9 @@ func TestRegistryOnlyNamesTheHostsOfManifests(t *testing.T) {
 			check(", database", "DB_URL=postgres://db.vendor.example/labels"): {
 				"Add a ServiceEntry for db.vendor.example.", "no unlisted host",
 			},
+			check(", both", "CARRIER_URL=https://api.carrier.example", "DB_URL=postgres://db.vendor.example/labels"): {
+				"because of requests to db.vendor.example and requests to unlisted hosts.", "!need --accept",
+			},
 			check(", no address", "LEVEL=debug"): {"No client is known", "!ServiceEntry"},
 		} {
 			for _, text := range texts {

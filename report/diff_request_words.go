@@ -87,7 +87,8 @@ func (v *diffView) targetsOf(calls []*result.CallChange) (targets []string) {
 // hostPart selects some requests to a host. The zero value is all of them.
 type hostPart struct{ path, condition string }
 
-// conditionOf names the methods and headers that every request of an entry has, as in " with header cookie: beta=1".
+// conditionOf names the methods and headers that every request of an entry has, as in " with a header such as x-beta: on".
+// A value is only an example, because a rule can match a prefix, a pattern or any value.
 func conditionOf(c *result.CallChange) string {
 	var methods, words []string
 	for _, r := range c.Requests {
@@ -107,7 +108,7 @@ func conditionOf(c *result.CallChange) string {
 		case strings.EqualFold(name, "authorization"): // its value is invented
 			words = append(words, "a token")
 		default:
-			words = append(words, "header "+strings.ToLower(name)+": "+c.Call.Headers[name])
+			words = append(words, "a header such as "+strings.ToLower(name)+": "+c.Call.Headers[name])
 		}
 	}
 	if len(words) == 0 {

@@ -108,6 +108,7 @@ func traceIngressRule(ctx context.Context, n *dataplane.Network, rule *dataplane
 
 func (p *publication) addIngress(rule *dataplane.IngressRule) {
 	p.unknowns = lists.AppendNew(p.unknowns, unknownIngress)
+	p.routePaths = lists.AppendNew(p.routePaths, rule.Path)
 	if p.address != "" {
 		return
 	}

@@ -39,6 +39,8 @@ type publication struct {
 	address  string        // the host, or a phrase if clients can use any
 	callHost string        // as in the report's requests
 	arrivals []arrival
+	// routePaths are the paths that the routes spell out. Any other path of an arrival can be an example for a pattern.
+	routePaths []string
 	// servers identify the application behind the Service.
 	servers sets.Set[appPort]
 	// sharesWith has the other Services that get a share of the same requests.
@@ -92,6 +94,7 @@ func (p *publication) add(n *dataplane.Network, r *dataplane.Request, path *data
 		p.unknowns = lists.AppendNew(p.unknowns, unknownPods)
 	}
 	p.arrivals = append(p.arrivals, arrivalOf(r, path))
+	p.routePaths = lists.AppendNew(p.routePaths, path.RoutePath())
 	return true
 }
 
@@ -298,10 +301,20 @@ func (p *publication) addresses() (list []string) {
 	for _, a := range p.arrivals {
 		paths.Insert(a.path)
 	}
+	var prefix, example string
 	for _, path := range sets.List(paths) { // a prefix sorts before the paths that start with it
-		if len(list) == 0 || !strings.HasPrefix(p.address+path, list[len(list)-1]) {
-			list = append(list, p.address+path)
+		if prefix != "" && strings.HasPrefix(path, prefix) {
+			continue
 		}
+		prefix = path
+		if slices.Contains(p.routePaths, path) {
+			list = append(list, p.address+path)
+		} else {
+			example = cmp.Or(example, path)
+		}
+	}
+	if example != "" {
+		list = append(list, p.address+" for paths such as "+example)
 	}
 	return list
 }

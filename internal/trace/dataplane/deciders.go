@@ -1,6 +1,7 @@
 package dataplane
 
 import (
+	"cmp"
 	"strings"
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
@@ -16,6 +17,18 @@ func (p *Path) DenyingRule() string {
 	}
 	if last := p.Last(); p.Outcome.Reason == DeniedByPolicy && last.Envoy != nil {
 		return last.Envoy.Steps[len(last.Envoy.Steps)-1].Rule
+	}
+	return ""
+}
+
+// RoutePath returns the path or prefix of the first HTTP route that a proxy selected. It is empty for a regular expression.
+func (p *Path) RoutePath() string {
+	for step := range p.Proxies() {
+		if selected := step.Envoy.At(calls.Route); selected != nil {
+			route, _ := selected.Message.(*routev3.Route)
+			match := route.GetMatch()
+			return cmp.Or(match.GetPrefix(), match.GetPath(), match.GetPathSeparatedPrefix())
+		}
 	}
 	return ""
 }
