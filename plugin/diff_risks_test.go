@@ -102,6 +102,10 @@ func TestPairsOfPublicHostsAndServices(t *testing.T) {
 			"ingressClassName: alb, rules: [{host: stock.example.com, http: {paths: [{path: /, pathType: Prefix, "+
 				"backend: {service: {name: ingress, port: {number: 80}}}}]}}]"), "alb.ingress.kubernetes.io/scheme: "+scheme)
 	}
+	inGroup := strings.Replace(behindALB("internal"), "scheme: internal", "group.name: shared", 1)
+	withoutScheme := strings.Replace(behindALB("internal"), "scheme: internal", "target-type: instance", 1)
+	withParameters := withoutScheme + "---\napiVersion: networking.k8s.io/v1\nkind: IngressClass\nmetadata: {name: alb}\n" +
+		"spec: {controller: ingress.k8s.aws/alb, parameters: {apiGroup: elbv2.k8s.aws, kind: IngressClassParams, name: alb}}\n"
 	route, second := routeFromOutside("data/stock", "stock.example.com", "stock"), routeFromOutside("data/more", "more.example.com", "stock")
 	canary := httpApplication("data/next") + strings.Replace(route, "{host: stock}}",
 		"{host: stock}, weight: 90}, {destination: {host: next}, weight: 10}", 1)
@@ -128,6 +132,9 @@ func TestPairsOfPublicHostsAndServices(t *testing.T) {
 		"it stays public":            {public + route, facing + route, ""},
 		"internal Ingress":           {behindALB("internal"), behindALB("internal") + route, ""},
 		"the Ingress becomes public": {behindALB("internal") + route, behindALB("internet-facing") + route, open},
+		"default scheme":             {withoutScheme, withoutScheme + route, ""},
+		"scheme of a group":          {inGroup, inGroup + route, open},
+		"scheme of the class":        {withParameters, withParameters + route, open},
 		"own internal load balancer": {"", balancer("true"), ""},
 		"that one becomes public":    {balancer("true"), balancer("false"), `^data/stock-lb .*at its own load balancer`},
 		"canary":                     {public + route, public + canary, ""},

@@ -3,6 +3,8 @@ package dataplane
 import (
 	"slices"
 
+	networkingv1 "k8s.io/api/networking/v1"
+
 	"github.com/mesh-audit/mesh-audit/internal/resource/edge"
 	"github.com/mesh-audit/mesh-audit/internal/resource/hostname"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
@@ -31,7 +33,8 @@ func (n *Network) IsPublic(entry Entry, port int, host string) bool {
 // IsPublicRule is false if an Ingress has an internal load balancer, or if its controller has only such load balancers.
 func (n *Network) IsPublicRule(rule *IngressRule) bool {
 	if rule.IsBalancer() || rule.Pod == nil {
-		return rule.listener.Scheme == edge.InternetFacing
+		scheme := rule.listener.Scheme
+		return scheme == edge.InternetFacing || scheme == edge.InternalByDefault && n.mightInheritPublicScheme(rule)
 	}
 	isInternal := false
 	for _, svc := range n.services().byNamespace[rule.Pod.Namespace] {
@@ -44,6 +47,23 @@ func (n *Network) IsPublicRule(rule *IngressRule) bool {
 		isInternal = true
 	}
 	return !isInternal || rule.Pod.IsGateway() // the gateway only stands for a controller that the input lacks
+}
+
+// mightInheritPublicScheme reports whether an ALB's scheme can come from the parameters of the IngressClass, which are not read,
+// or from another Ingress of the group, which need not be in the input.
+func (n *Network) mightInheritPublicScheme(rule *IngressRule) bool {
+	key := snapshot.Key{Kind: "IngressClass", Name: rule.ClassName}
+	if class := snapshot.Find(n.Mesh.Snapshot.In(n.cluster).Routing, key); class != nil {
+		if spec, ok := class.Spec.(*networkingv1.IngressClassSpec); ok && spec.Parameters != nil {
+			return true
+		}
+	}
+	group, _, _ := edge.RuleOrder(rule.settings())
+	makesGroupInternal := func(other *IngressRule) bool {
+		otherGroup, _, _ := edge.RuleOrder(other.settings())
+		return otherGroup == group && other.listener.Scheme == edge.Internal
+	}
+	return group != "" && !slices.ContainsFunc(n.IngressRules(), makesGroupInternal)
 }
 
 func (s *Service) hasPublicAddress(port int) bool {
