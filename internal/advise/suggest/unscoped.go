@@ -28,20 +28,31 @@ func (p *proposer) listUnscoped() {
 			continue
 		}
 		u := Unscoped{Namespace: t.namespace, Bytes: current.of(t.clients).bytes(), Partial: len(byNamespace[t.namespace]) > 1}
-		var keeping []*client
-		for _, c := range t.clients {
-			switch reason := p.ownKeptReason(t, c); {
-			case reason.awaitsData():
-				u.NeedsData = true
-			case reason != "":
-				keeping = append(keeping, c)
-			}
-		}
-		if p.significant(u.Bytes) && 2*current.of(keeping).bytes() < u.Bytes {
+		u.NeedsData = slices.ContainsFunc(t.clients, func(c *client) bool { return p.ownKeptReason(t, c).awaitsData() })
+		if p.significant(u.Bytes) && 2*current.of(p.keepingForGood(t)).bytes() < u.Bytes {
 			p.report.Unscoped = append(p.report.Unscoped, u)
 		}
 	}
 	slices.SortStableFunc(p.report.Unscoped, func(a, b Unscoped) int { return cmp.Compare(b.Bytes, a.Bytes) })
+}
+
+// keepingForGood returns the clients for which more data would not help, and those that would share a Sidecar with one.
+func (p *proposer) keepingForGood(t *target) (keeping []*client) {
+	isLasting := func(c *client) bool {
+		reason := p.ownKeptReason(t, c)
+		return reason != "" && !reason.awaitsData()
+	}
+	rest := t.clients
+	for _, a := range p.applications(t) {
+		rest = without(rest, a.clients)
+		if slices.ContainsFunc(a.clients, isLasting) {
+			keeping = append(keeping, a.clients...)
+		}
+	}
+	if slices.ContainsFunc(rest, isLasting) {
+		keeping = append(keeping, rest...)
+	}
+	return keeping
 }
 
 // awaitsData reports whether the reason ends once there is enough recent traffic data.
