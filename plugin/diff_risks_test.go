@@ -88,6 +88,14 @@ func TestFirstRouteFromOutside(t *testing.T) {
 	})
 }
 
+func TestReroutedPathOfTheCatchAllHost(t *testing.T) {
+	before := openMesh + gatewayWithHosts("LoadBalancer", "'*'") + routeFromOutside("shop/site", "'*'", "web")
+	after := strings.Replace(before, "http: [",
+		"http: [{match: [{uri: {prefix: /stock}}], route: [{destination: {host: stock.data.svc.cluster.local}}]}, ", 1)
+	_, report, _ := run(t, "diff", manifestFile(t, before), manifestFile(t, after), "-o", "markdown")
+	expectText(t, report, `the catch-all host at /stock\b`)
+}
+
 func TestPairsOfPublicHostsAndServices(t *testing.T) {
 	public := gatewayWithHosts("LoadBalancer", "'*'")
 	annotated := func(annotation string) string {

@@ -71,12 +71,17 @@ func (v *diffView) targetsOf(calls []*result.CallChange) (targets []string) {
 				parts = append(parts, hostPart{strings.TrimSuffix(shortestPath(c, same), "/"), conditionOf(c)})
 			}
 		}
-		if slices.Contains(parts, hostPart{}) || v.showsAsAccess(ofHost[0]) || hostOfCall(ofHost[0]) == "*" {
+		isAnyHost := hostOfCall(ofHost[0]) == "*"
+		movesAtGateway := isViaGateway(ofHost[0]) && ofHost[0].Rerouted() // no example shows the paths of those
+		if slices.Contains(parts, hostPart{}) || v.showsAsAccess(ofHost[0]) || isAnyHost && !movesAtGateway {
 			parts = []hostPart{{}}
 		}
 		all := sets.New(parts...)
 		for _, part := range distinct(parts) {
 			if part.condition == "" || !all.Has(hostPart{path: part.path}) {
+				if isAnyHost && part.path != "" {
+					part.path = " at " + part.path
+				}
 				targets = append(targets, hostWithPort(ofHost)+part.path+part.condition)
 			}
 		}
