@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -131,6 +132,18 @@ func TestDiffOfItself(t *testing.T) {
 // edits drop each an object of a kind from a mesh.
 var editKinds = []string{"Sidecar", "VirtualService", "DestinationRule", "Service", "ServiceEntry", "Gateway", "PeerAuthentication", "EndpointSlice"}
 
+// withoutUnreadyPods replaces each pod that is not ready with an empty document.
+func withoutUnreadyPods(docs []string) []string {
+	isUnready := regexp.MustCompile(`status: "False"|deletionTimestamp:|phase: (Pending|Failed|Succeeded)`).MatchString
+	docs = slices.Clone(docs)
+	for i, doc := range docs {
+		if strings.Contains("\n"+doc, "\nkind: Pod\n") && isUnready(doc) {
+			docs[i] = ""
+		}
+	}
+	return docs
+}
+
 // TestDiffProperties drops one object at a time from recorded meshes: what is
 // lost is gained the other way round, the dropped object is the cause, and
 // saved reports compare as their sources do.
@@ -162,6 +175,17 @@ func TestDiffProperties(t *testing.T) {
 			}
 			if len(there.Inputs) != 1 {
 				t.Errorf("%d inputs changed, want the dropped one: %+v", len(there.Inputs), there.Inputs)
+			}
+			// A saved report has the sizes of the pods as they are, so it compares as its source does only if they are ready.
+			assumesReadiness := func(g result.Gap) bool { return strings.Contains(g.Text, "assumed to become ready") }
+			if slices.ContainsFunc(there.Gaps, assumesReadiness) {
+				docs = withoutUnreadyPods(docs)
+				base, head = writeMesh(t, docs), writeMesh(t, slices.Delete(slices.Clone(docs), drop, drop+1))
+				status, stdout, stderr = run(t, "diff", "--base", base, "--head", head, "-o", "json")
+				there = &result.Diff{}
+				if err := json.Unmarshal([]byte(stdout), there); err != nil {
+					t.Fatal(err, stderr)
+				}
 			}
 			if there.Summary.Changed+there.Summary.Added+there.Summary.Removed+there.Summary.Unknown == 0 {
 				status = plugin.ExitUnread // calls may end otherwise all the same

@@ -137,7 +137,7 @@ func TestRestartVerdicts(t *testing.T) {
 		},
 		{
 			"image triggers a harmful move", awaitingMove.with(strict).cluster(), newImage(awaitingMove), plugin.ExitYes,
-			`the settings in which revision new differs from old \(meshConfig.outboundTrafficPolicy\)\. Every new pod.*1 proxy moves`,
+			`adds ServiceEntry shop/api-example-com.*1 proxy moves.*Revision new differs from old in .*meshConfig.outboundTrafficPolicy`,
 		},
 		{"image triggers a harmless move", awaitingMove.cluster(), newImage(awaitingMove), plugin.ExitOK, "1 proxy moves"},
 		{

@@ -22,10 +22,10 @@ type planFollower struct {
 	*testing.T
 	input   []string // the flags that read the mesh
 	traffic string
-	deploy  func(*suggest.Step) // what the step's commands leave to do
+	deploy  func(*suggest.PlanStep) // what the step's commands leave to do
 }
 
-func (f *planFollower) plan() *suggest.Plan {
+func (f *planFollower) plan() *suggest.SavingsPlan {
 	r := suggestJSON(f.T, slices.Concat(f.input, []string{"--traffic", f.traffic})...)
 	if r.Plan == nil {
 		f.Fatalf("no plan; gaps: %+v", r.Gaps)
@@ -41,7 +41,7 @@ func (f *planFollower) measure() suggest.Sizes {
 	return suggest.Sizes{Bytes: a.Mesh.Totals.Bytes, ProxyMemory: a.Mesh.Totals.MemoryBytes}
 }
 
-func promisesOf(steps []suggest.Step) (promises []string) {
+func promisesOf(steps []suggest.PlanStep) (promises []string) {
 	for i := range steps {
 		promises = append(promises, fmt.Sprint(steps[i].Kind, steps[i].Left))
 	}
@@ -71,7 +71,7 @@ func (f *planFollower) follow(followed map[suggest.StepKind]int) {
 }
 
 // runCommands lets --update report the namespaces that the plan omits.
-func (f *planFollower) runCommands(step *suggest.Step) {
+func (f *planFollower) runCommands(step *suggest.PlanStep) {
 	for _, command := range step.Commands {
 		args := docArguments(strings.TrimPrefix(command, "kubectl mesh-audit "))
 		status, stdout, stderr := run(f.T, args...)
@@ -121,7 +121,7 @@ func TestPlanOnRandomMeshes(t *testing.T) {
 }
 
 // deployToFiles also checks the steps that have no command for that.
-func (f *planFollower) deployToFiles(step *suggest.Step) {
+func (f *planFollower) deployToFiles(step *suggest.PlanStep) {
 	if len(step.Commands) > 0 {
 		if !slices.Contains(f.input, "sidecars.yaml") {
 			f.input = append(f.input, "-f", "sidecars.yaml")
@@ -154,7 +154,7 @@ func TestPlanInRepositories(t *testing.T) {
 				repo := repotest.New(t, repotest.Options{Layout: layout, Seed: seed, Extra: idleServices})
 				t.Chdir(repo.Dir)
 				traffic := savedAs(t, "calls.csv", []byte(repo.Traffic()))
-				f := &planFollower{T: t, input: repo.Input, traffic: traffic, deploy: func(*suggest.Step) { repo.Commit(t) }}
+				f := &planFollower{T: t, input: repo.Input, traffic: traffic, deploy: func(*suggest.PlanStep) { repo.Commit(t) }}
 				f.follow(followed)
 			})
 		}

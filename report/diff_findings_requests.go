@@ -136,7 +136,8 @@ func (v *diffView) requestProblem(label string, calls []*result.CallChange) *cha
 	rows := v.changedAccess(calls)
 	isSimpleLoss := len(rows) == 0 || len(rows) == 1 && rows[0].Change == result.AccessLost
 	needsMoreThanPath := len(rows) == 0 && (len(first.Call.Headers) > 0 || first.Call.Client != "" || first.SeenRequest)
-	namesPath := strings.Contains(f.subjects[0], "/") && (first.Fate == result.CallFails || isUnreachable(first) && len(calls) == 1)
+	isSingleRoute := isUnreachable(first) && len(calls) == 1 && first.Declaration.Kind != result.NewDependency
+	namesPath := strings.Contains(f.subjects[0], "/") && (first.Fate == result.CallFails || isSingleRoute)
 	hidesPath := len(rows) == 0 && !isPlainRequest(first) && !namesPath
 	f.hasExamples = len(f.subjects) > 1 || !isSimpleLoss || needsMoreThanPath || hidesPath
 	return f

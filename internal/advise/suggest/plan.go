@@ -25,7 +25,7 @@ const minimumStepPercent = 5
 type planner struct {
 	*advisor
 	proposed *proposer // of the report's proposals
-	plan     *Plan
+	plan     *SavingsPlan
 	left     *audit.Computation    // the mesh after the steps so far
 	check    *dailyCheck           // has the evidence in that mesh; nil until a step needs it
 	written  map[snapshot.Key]bool // the Sidecars of those steps
@@ -34,7 +34,7 @@ type planner struct {
 // addPlan needs the verified proposals and notes. It returns the mesh after the last step.
 func (a *advisor) addPlan(proposed *proposer, check *dailyCheck) (*audit.Computation, error) {
 	p := &planner{advisor: a, proposed: proposed, left: a.current, check: check, written: map[snapshot.Key]bool{}}
-	p.plan = &Plan{Now: totalsOf(a.current), Steps: []Step{}, KeptImports: []KeptImports{}}
+	p.plan = &SavingsPlan{Now: totalsOf(a.current), Steps: []PlanStep{}, KeptImports: []KeptImports{}}
 	if note := a.report.HidingNote(); note != nil && p.isLarge(p.savedBy(a.hidden)) {
 		p.add(noteStep(HideServices, note.Title, note), a.hidden)
 	}
@@ -64,15 +64,15 @@ func (p *planner) isLarge(saved int64) bool {
 	return saved > 0 && 100*saved >= minimumStepPercent*totalsOf(p.left).Bytes
 }
 
-func (p *planner) add(s Step, after *audit.Computation) {
+func (p *planner) add(s PlanStep, after *audit.Computation) {
 	s.Left = totalsOf(after)
 	p.plan.Steps = append(p.plan.Steps, s)
 	p.left = after
 	p.check = nil
 }
 
-func noteStep(kind StepKind, title string, n *Note) Step {
-	return Step{
+func noteStep(kind StepKind, title string, n *Note) PlanStep {
+	return PlanStep{
 		Kind: kind, Title: title, Namespaces: sortedSet(n.namespaces), MissedCall: Arrives, Verified: true,
 		Commands: n.Commands, Instructions: n.StepsWithoutCommand(), PreviewFlags: n.PreviewFlags, note: n,
 	}
@@ -114,8 +114,8 @@ func (p *planner) addSidecars(level Level) error {
 	return nil
 }
 
-func sidecarStep(r *Report, level Level) Step {
-	s := Step{Kind: NamespaceSidecars, Title: r.SidecarCount(), SkippedNamespaces: sortedSet(r.declined), MissedCall: Arrives}
+func sidecarStep(r *Report, level Level) PlanStep {
+	s := PlanStep{Kind: NamespaceSidecars, Title: r.SidecarCount(), SkippedNamespaces: sortedSet(r.declined), MissedCall: Arrives}
 	if level == PerWorkload {
 		s.Kind = WorkloadSidecars
 	}

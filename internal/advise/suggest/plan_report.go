@@ -1,10 +1,10 @@
 package suggest
 
-// Plan lists the changes to make, least risky first. Each is predicted on the mesh that the earlier ones leave.
-type Plan struct {
+// SavingsPlan lists the changes to make, least risky first. Each is predicted on the mesh that the earlier ones leave.
+type SavingsPlan struct {
 	// The mesh before the first step.
-	Now   Sizes  `json:"now"`
-	Steps []Step `json:"steps"`
+	Now   Sizes      `json:"now"`
+	Steps []PlanStep `json:"steps"`
 	// The workloads that keep their imports, with the configuration that they receive after the last Sidecar step.
 	KeptImports []KeptImports `json:"keptImports"`
 	// The Sidecars that the plan omits, in addition to the report's skipped proposals.
@@ -28,8 +28,8 @@ const (
 	FilterGateways    StepKind = "gatewayClusterFilter"
 )
 
-// Step is one change of a plan.
-type Step struct {
+// PlanStep is one change of a plan.
+type PlanStep struct {
 	Kind  StepKind `json:"kind"`
 	Title string   `json:"title"`
 	// The mesh after this step and all earlier ones.
@@ -54,13 +54,13 @@ type Step struct {
 }
 
 // Note returns nil for a step that writes Sidecars.
-func (s *Step) Note() *Note { return s.note }
+func (s *PlanStep) Note() *Note { return s.note }
 
 // Sidecars returns a report with only the proposals and warnings of the step, or nil if it has a Note.
-func (s *Step) Sidecars() *Report { return s.sidecars }
+func (s *PlanStep) Sidecars() *Report { return s.sidecars }
 
 // Left returns the mesh after the last step.
-func (p *Plan) Left() Sizes {
+func (p *SavingsPlan) Left() Sizes {
 	if len(p.Steps) == 0 {
 		return p.Now
 	}

@@ -52,7 +52,7 @@ func TestPlanKeepsTheWildcardsOfAnUpdate(t *testing.T) {
 				o.Destination = maintaining("shop", "default")
 			}
 		}})
-		editsShop := slices.ContainsFunc(r.Plan.Steps, func(s Step) bool { return slices.Contains(s.Namespaces, "shop") })
+		editsShop := slices.ContainsFunc(r.Plan.Steps, func(s PlanStep) bool { return slices.Contains(s.Namespaces, "shop") })
 		if editsShop == isMaintained {
 			t.Errorf("maintained: %t; steps: %+v", isMaintained, r.Plan.Steps)
 		}

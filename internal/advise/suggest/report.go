@@ -33,7 +33,7 @@ type Report struct {
 	ConfigMapsUnread bool `json:"configMapsUnread,omitempty"`
 
 	// The changes to make, in order. It is omitted without traffic data, for an incomplete input, and with -n, --top or --pushes.
-	Plan *Plan `json:"plan,omitempty"`
+	Plan *SavingsPlan `json:"plan,omitempty"`
 	// The large causes that no change removes.
 	Overheads []Overhead `json:"overheads,omitempty"`
 

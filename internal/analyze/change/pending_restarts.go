@@ -119,7 +119,8 @@ func (a *Analysis) addPendingRestarts(ctx context.Context, base, head Side) erro
 	if err != nil {
 		return err
 	}
-	findings, gaps, err := p.compare(ctx, p.head, withCauses, "tracing requests after the pending restarts", reach.Options{Quiet: a.options.Quiet})
+	options := reach.Options{Quiet: a.options.Quiet}
+	findings, gaps, err := p.compare(ctx, p.head, withCauses, "tracing requests after the pending restarts", options)
 	if err != nil {
 		return err
 	}

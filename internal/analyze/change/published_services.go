@@ -127,7 +127,8 @@ func (r *risks) outsideRoutes(ctx context.Context, d *result.Diff) []result.Warn
 				continue
 			}
 			if addresses[problem] == nil {
-				found = append(found, result.Warning{Code: result.WarnFirstOutsideRoute, Source: p.source, Message: result.GapMessage{Problem: problem}})
+				message := result.GapMessage{Problem: problem}
+				found = append(found, result.Warning{Code: result.WarnFirstOutsideRoute, Source: p.source, Message: message})
 			}
 			addresses[problem] = lists.AppendNew(addresses[problem], p.addresses()...)
 		}

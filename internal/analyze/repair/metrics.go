@@ -39,7 +39,8 @@ func (at *site) metricsPorts(client string, l link, target mesh.ServiceTarget) (
 	port := metricsPort{
 		service: result.AccessTarget{Host: target.Service.Host, Port: target.Port.Number},
 		main:    result.AccessTarget{Host: at.need.Host, Port: at.need.Call.Port},
-		note:    fmt.Sprintf("Like the other clients of %s, %s can then also reach its metrics port %d.", nameOf(l.to), client, target.TargetPort),
+		note: fmt.Sprintf("Like the other clients of %s, %s can then also reach its metrics port %d.",
+			nameOf(l.to), client, target.TargetPort),
 	}
 	if backend.Host != "" {
 		port.main = result.AccessTarget{Host: backend.Host, Port: backend.Port}

@@ -16,7 +16,7 @@ func LeadsWithPlan(r *suggest.Report) bool {
 }
 
 func isPlanned(r *suggest.Report, kind suggest.StepKind) bool {
-	return LeadsWithPlan(r) && slices.ContainsFunc(r.Plan.Steps, func(s suggest.Step) bool { return s.Kind == kind })
+	return LeadsWithPlan(r) && slices.ContainsFunc(r.Plan.Steps, func(s suggest.PlanStep) bool { return s.Kind == kind })
 }
 
 // unplanned omits the gateway cluster filter if the plan describes it.
@@ -81,10 +81,10 @@ func planAlerts(r *suggest.Report, isBrief bool) (out []htmlreport.Message) {
 	return out
 }
 
-func stepName(i int, s *suggest.Step) string { return fmt.Sprint(i+1, ". ", s.Title) }
+func stepName(i int, s *suggest.PlanStep) string { return fmt.Sprint(i+1, ". ", s.Title) }
 
 // editsText shows who must approve a step.
-func editsText(s *suggest.Step) string {
+func editsText(s *suggest.PlanStep) string {
 	text := textui.Count(len(s.Namespaces), "namespace", "namespaces")
 	if len(s.Namespaces) == 1 {
 		text = s.Namespaces[0]
@@ -98,7 +98,7 @@ func editsText(s *suggest.Step) string {
 	return "istiod, " + text
 }
 
-func missedCallText(r *suggest.Report, s *suggest.Step) string {
+func missedCallText(r *suggest.Report, s *suggest.PlanStep) string {
 	listsSomeWorkloads := slices.ContainsFunc(r.Levels, func(l suggest.LevelSummary) bool { return l.OnlyIn != "" })
 	switch {
 	case s.MissedCall == suggest.Arrives:
@@ -183,7 +183,7 @@ func (r *suggestPage) printPlanStep(p *textui.Printer, i int) {
 }
 
 // stepRisks has what the Sidecars of a step do to unknown requests, the silent workloads, and the backtest of their level.
-func stepRisks(r *suggest.Report, s *suggest.Step) []string {
+func stepRisks(r *suggest.Report, s *suggest.PlanStep) []string {
 	lines := slices.Concat(outcomeLines(s.Sidecars()), silenceLines(s.Sidecars(), 1))
 	i := slices.IndexFunc(r.Levels, func(l suggest.LevelSummary) bool { return l.Proposed })
 	if s.Kind == suggest.WorkloadSidecars {

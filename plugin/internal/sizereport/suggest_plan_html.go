@@ -9,7 +9,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/report/htmlreport"
 )
 
-func planStats(plan *suggest.Plan) []htmlreport.Stat {
+func planStats(plan *suggest.SavingsPlan) []htmlreport.Stat {
 	if len(plan.Steps) == 0 {
 		return nil
 	}

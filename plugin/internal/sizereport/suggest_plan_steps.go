@@ -30,7 +30,7 @@ func AddPlanCommands(r *suggest.Report, c Commands) {
 }
 
 // forStep returns the commands for a Sidecar step, which run after those of the earlier steps.
-func (c Commands) forStep(plan *suggest.Plan, i int) Commands {
+func (c Commands) forStep(plan *suggest.SavingsPlan, i int) Commands {
 	if plan.Steps[i].Kind == suggest.WorkloadSidecars {
 		c.Suggest = c.Workloads
 	}
@@ -53,7 +53,7 @@ func (c Commands) afterward() string {
 	return " Afterward, run suggest again."
 }
 
-func (c Commands) planSteps(r *suggest.Report, s *suggest.Step) []textui.Note {
+func (c Commands) planSteps(r *suggest.Report, s *suggest.PlanStep) []textui.Note {
 	steps := c.sidecarSteps(r, s.Sidecars())
 	if len(s.SkippedNamespaces) > 0 {
 		steps[0].Text = "--update will skip " + textui.Examples(s.SkippedNamespaces, fewNames) +
