@@ -134,12 +134,19 @@ func scopeStats(a *result.Audit) []htmlreport.Stat {
 	return stats
 }
 
+// mostResources keeps the page of 5,000 Services below 3 MB.
+const mostResources = 1000
+
 func largestResources(a *result.Audit) htmlreport.Section {
 	total := a.Mesh.Totals.Bytes
 	share := func(bytes int64) htmlreport.Cell { return htmlreport.Share(bytes, total, costtext.Share(bytes, total)) }
 	table := htmlreport.NewTable("Largest resources", withUnused(a, []string{"Resource", "Total", "Share", "Why"}, 3, "Unused")...)
-	for _, r := range costtext.CompleteRanking(a.Costs) {
+	ranking := costtext.CompleteRanking(a.Costs)
+	for _, r := range ranking[:min(len(ranking), mostResources)] {
 		name := htmlreport.Abbreviated(r.Name, r.Members)
+		if len(r.Members) > mostResources { // "Size by service" lists them
+			name = htmlreport.Text(r.Name)
+		}
 		cells := []htmlreport.Cell{name, htmlreport.Bytes(r.Total), share(r.Total), htmlreport.Text(r.Why)}
 		table.Add(withUnused(a, cells, 3, htmlreport.Number(int64(r.Unused), costtext.UnusedResources(r.ResourceCost)))...)
 	}
@@ -148,6 +155,9 @@ func largestResources(a *result.Audit) htmlreport.Section {
 		section.Text = costtext.UnusedAdvice(a)
 	} else if costtext.ScopingHelps(a.Proxies) {
 		section.Text = costtext.OutsideMesh(a.Costs, total)
+	}
+	if len(ranking) > mostResources {
+		section.Text = strings.TrimSpace(section.Text + " The table has the " + textui.Number(mostResources) + " largest resources.")
 	}
 	if table.Len() == 0 {
 		return section
