@@ -24,7 +24,7 @@ type adoption func(into, from *snapshot.Snapshot)
 func (t *tally) measureCauses(earlier, current *snapshot.Snapshot, selected audit.Selection) error {
 	variables, fields := changedSettings(t.planes[before], t.planes[after])
 	total := t.report.Bytes
-	bytes := total.After
+	bytes, earlierBytes := total.After, total.Before
 	for _, step := range []struct {
 		Cause
 		isChanged bool
@@ -46,17 +46,22 @@ func (t *tally) measureCauses(earlier, current *snapshot.Snapshot, selected audi
 			return err
 		}
 		step.Bytes = bytes - undoneBytes
+		applied, appliedBytes := earlier, earlierBytes
 		if isSuspect := magnitude(step.Bytes) > suspectFactor*magnitude(total.Delta()); isSuspect {
 			// The earlier setting might need something that was removed with it, so also apply the change to the snapshot.
-			appliedBytes, err := sizeOf(inAllClusters(earlier, current, step.adopt), selected)
+			applied = inAllClusters(earlier, current, step.adopt)
+			appliedBytes, err = sizeOf(applied, selected)
 			if err != nil {
 				return err
 			}
-			step.Bytes = commonEffect(step.Bytes, appliedBytes-total.Before)
+			step.Bytes = commonEffect(step.Bytes, appliedBytes-earlierBytes)
 		}
-		if step.Bytes == bytes-undoneBytes {
-			current = undone
-			bytes = undoneBytes
+		// The side that gave the figure takes the change, so that the later causes explain only the rest.
+		switch step.Bytes {
+		case bytes - undoneBytes:
+			current, bytes = undone, undoneBytes
+		case appliedBytes - earlierBytes:
+			earlier, earlierBytes = applied, appliedBytes
 		}
 		t.report.Causes = slices.Insert(t.report.Causes, 0, step.Cause)
 	}
