@@ -80,9 +80,9 @@ func printAlerts(ctx context.Context, g *global, f *inputFlags, output string, f
 	write := report.DocumentYAML
 	if output == "json" {
 		write = report.DocumentJSON
-	}
-	if text := g.header.SimulatedText(); text != "" && output != "json" {
-		_, err = fmt.Fprintln(g.streams.Out, "# Simulated:", report.Clean(text))
+		c.Simulated = g.header.Simulated() // JSON has no comments
+	} else {
+		err = g.printSimulatedComment()
 	}
 	if err == nil {
 		err = write(g.streams.Out, capacity.AlertsWith(c, labels))

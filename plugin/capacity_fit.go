@@ -110,6 +110,7 @@ func (f *fitFlags) run(ctx context.Context, g *global) error {
 			i.Load.Connections, average))
 	fit, err := capacity.Fit(i, samples)
 	fit.Assumed, fit.Taken, fit.Gaps = assumed, taken, c.Gaps
+	fit.Simulated = g.header.Simulated()
 	if err != nil {
 		fit.Refused = err.Error()
 		if err := f.print(g, fit); err != nil {

@@ -1,12 +1,14 @@
 package plugin
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
 
 	"github.com/mesh-audit/mesh-audit/internal/lib/shell"
+	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 )
 
 // describe names the input and the filters, for a report that is read without its command line.
@@ -57,4 +59,14 @@ func (f *inputFlags) changedValues(name string) string {
 		return strings.Join(list.GetSlice(), ",")
 	}
 	return flag.Value.String()
+}
+
+// printSimulatedComment names the simulated settings above a YAML document, if there are any.
+func (g *global) printSimulatedComment() error {
+	text := g.header.SimulatedText()
+	if text == "" {
+		return nil
+	}
+	_, err := fmt.Fprintln(g.streams.Out, "# Simulated:", textui.Clean(text))
+	return err
 }

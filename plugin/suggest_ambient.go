@@ -182,6 +182,9 @@ func (f *suggestFlags) printAmbient(g *global, r *suggest.Report, command string
 		for _, note := range sizereport.AmbientNotes(r) {
 			g.notef("%s", note)
 		}
+		if err := g.printSimulatedComment(); err != nil {
+			return err
+		}
 		return sizereport.AmbientYAML(g.streams.Out, r.Ambient)
 	case "json":
 		return report.DocumentJSON(g.streams.Out, r)

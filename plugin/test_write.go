@@ -45,6 +45,9 @@ func (f *testFlags) record(g *global, m *audit.Mesh, followed *explain.Calls) er
 	if len(file.Calls) == 0 {
 		return usageError("--write: no tests were generated")
 	}
+	if err := g.printSimulatedComment(); err != nil {
+		return unreadError(fmt.Errorf("cannot write the tests: %w", err))
+	}
 	out := yaml.NewEncoder(g.streams.Out)
 	out.SetIndent(2)
 	if err := out.Encode(file); err != nil {

@@ -18,7 +18,7 @@ const annotationsShown = 10
 // be read is an error, a loss a warning, a new finding of lint as bad as lint says, all else a notice. Those that GitHub
 // would not show are counted in a last notice.
 func DiffGitHub(out io.Writer, d *result.Diff, places Places) error {
-	w := newAnnotations(out)
+	w := newAnnotations(out, d.Simulated)
 	for _, e := range environmentsOf(d) {
 		w.failedConditions(e.prefix, e.Reasons)
 	}
@@ -48,8 +48,14 @@ type annotations struct {
 	hidden int
 }
 
-func newAnnotations(out io.Writer) *annotations {
-	return &annotations{errWriter: &errWriter{w: out}, left: map[string]int{"error": annotationsShown, "warning": annotationsShown, "notice": annotationsShown - 1}}
+// newAnnotations starts with a notice of the simulated settings, if there are any.
+func newAnnotations(out io.Writer, simulated []string) *annotations {
+	left := map[string]int{"error": annotationsShown, "warning": annotationsShown, "notice": annotationsShown - 1}
+	a := &annotations{errWriter: &errWriter{w: out}, left: left}
+	if len(simulated) > 0 {
+		a.add("notice", result.Source{}, "mesh-audit", simulatedText(simulated))
+	}
+	return a
 }
 
 func (a *annotations) add(level string, at result.Source, title string, lines ...string) {

@@ -76,7 +76,7 @@ func lintResults(run *sarif.Run, invocation *sarif.Invocation, list []result.Fin
 // LintGitHub writes a workflow command for each finding: GitHub shows the first ten of
 // each level at their lines, and the last notice counts the others.
 func LintGitHub(out io.Writer, l *result.Lint, places Places) error {
-	w := newAnnotations(out)
+	w := newAnnotations(out, l.Simulated)
 	for _, u := range unreadOf(l.Diagnostics, l.Gaps) {
 		w.add("error", places.of(u.source, false), unreadName, u.text)
 	}

@@ -7,6 +7,8 @@ import (
 	"github.com/owenrumney/go-sarif/v3/pkg/report/v210/sarif"
 )
 
+func simulatedText(flags []string) string { return "Simulated: " + Clean(strings.Join(flags, " ")) }
+
 // simulatedParagraph names the simulated settings in Markdown. It is empty if there are none.
 func simulatedParagraph(flags []string) string {
 	if len(flags) == 0 {
@@ -20,7 +22,7 @@ func noteSimulated(invocation *sarif.Invocation, flags []string) {
 	if len(flags) == 0 {
 		return
 	}
-	message := sarif.NewTextMessage("Simulated: " + Clean(strings.Join(flags, " ")))
+	message := sarif.NewTextMessage(simulatedText(flags))
 	invocation.AddToolExecutionNotification(sarif.NewNotification().WithLevel("note").WithMessage(message))
 }
 

@@ -106,7 +106,7 @@ func TestJUnit(out io.Writer, t *result.TestReport) error {
 
 // TestGitHub writes an annotation for each call that does not end as it has to.
 func TestGitHub(out io.Writer, t *result.TestReport, places Places) error {
-	w := newAnnotations(out)
+	w := newAnnotations(out, t.Simulated)
 	for _, u := range unreadOf(t.Diagnostics, t.Gaps) {
 		w.add("error", places.of(u.source, false), unreadName, u.text)
 	}

@@ -29,6 +29,8 @@ type Fit struct {
 	Candidates []Candidate `json:"candidates"` // metrics ranked by their correlation with memory, strongest first
 	Taken      []Taken     `json:"series"`
 	Gaps       []Gap       `json:"gaps"`
+	// The settings that --set-mesh and --set-env simulate, as those flags.
+	Simulated []string `json:"simulated,omitempty"`
 }
 
 // Line is a least-squares regression of istiod's memory against its load.

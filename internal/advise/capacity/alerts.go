@@ -51,8 +51,12 @@ func AlertsWith(c *result.Capacity, labels AlertLabels) *result.PrometheusRule {
 			assumed = append(assumed, subject+": "+text)
 		}
 	}
-	if len(assumed) > 0 {
-		out.Metadata.Annotations = map[string]string{"mesh-audit/assumed": strings.Join(assumed, "\n")}
+	annotations := map[string]string{
+		"mesh-audit/assumed": strings.Join(assumed, "\n"), "mesh-audit/simulated": strings.Join(c.Simulated, " "),
+	}
+	maps.DeleteFunc(annotations, func(_, text string) bool { return text == "" })
+	if len(annotations) > 0 {
+		out.Metadata.Annotations = annotations
 	}
 	return out
 }

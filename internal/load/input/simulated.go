@@ -41,12 +41,13 @@ func StoredFlags(snap *snapshot.Snapshot) []string {
 	return SimulatedFlags(o.MeshSettings, env)
 }
 
-// RestartForSettings restarts each pod whose proxy --set-mesh or --set-env alters, as in the head of a comparison.
+// RestartForSettings restarts each pod whose proxy the flags of SimulatedFlags alter, as in the head of a comparison.
+// Other overrides, such as those of the settings file, describe the real mesh, and restart nothing.
 // It returns the number of running pods that the mesh shows after a restart.
-func (m *Mesh) RestartForSettings() (restarted int) {
-	m.Snapshot = restartedForSettings(m.Snapshot)
+func (m *Mesh) RestartForSettings(flags []string) (restarted int) {
+	m.Snapshot = restartedForSettings(m.Snapshot, flags)
 	if m.asRead != nil {
-		m.asRead = restartedForSettings(m.asRead)
+		m.asRead = restartedForSettings(m.asRead, flags)
 	}
 	for _, cluster := range m.Snapshot.Clusters() {
 		for i := range cluster.Pods {
@@ -58,12 +59,17 @@ func (m *Mesh) RestartForSettings() (restarted int) {
 	return restarted
 }
 
-func restartedForSettings(snap *snapshot.Snapshot) *snapshot.Snapshot {
+func restartedForSettings(snap *snapshot.Snapshot, flags []string) *snapshot.Snapshot {
 	actual := snap
 	for name, cluster := range snap.Clusters() {
 		plain := *cluster
-		plain.Overrides.MeshSettings = nil
-		plain.Overrides.Env = nil
+		plain.Overrides.MeshSettings = slices.DeleteFunc(slices.Clone(plain.Overrides.MeshSettings), func(setting string) bool {
+			return slices.Contains(flags, SimulatedFlags([]string{setting}, nil)[0])
+		})
+		plain.Overrides.Env = maps.Clone(plain.Overrides.Env)
+		maps.DeleteFunc(plain.Overrides.Env, func(name, value string) bool {
+			return slices.Contains(flags, SimulatedFlags(nil, []string{name + "=" + value})[0])
+		})
 		actual = actual.WithCluster(name, &plain)
 	}
 	return overlay.Moved(actual, snap)
