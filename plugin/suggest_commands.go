@@ -32,7 +32,8 @@ func (f *suggestFlags) commands(cmd *cobra.Command, g *global, in *input.Mesh) s
 		AllNamespaces: g.sources.Cluster && !g.sources.HasManifests() &&
 			!cmd.Flags().Changed("namespace") && !cmd.Flags().Changed("all-namespaces"),
 		Diff: repeatAs(cmd, "diff", "namespace", "all", "pushes"), Apply: g.withConnection("kubectl apply"),
-		Delete: g.withConnection("kubectl delete"), NewSnapshots: newSnapshotFiles(),
+		Delete: g.withConnection("kubectl delete"), NewSnapshots: newSnapshotFiles("before"),
+		SaveAgain: repeatOnly(cmd, "snapshot") + " -o " + newSnapshotFiles("after")[0],
 	}
 	c.Workloads = repeatAs(cmd, cmd.Name(), slices.Concat(outputFlags, []string{"per"})...) + " --per workload"
 	c.SuggestAnywhere = repeatFlags(cmd, cmd.Name(), sharedWith(cmd.Name(), outputFlags), absoluteValue)
@@ -92,12 +93,12 @@ func (f *suggestFlags) commands(cmd *cobra.Command, g *global, in *input.Mesh) s
 }
 
 // newSnapshotFiles returns an unused file name for each level of Sidecars.
-func newSnapshotFiles() (names []string) {
+func newSnapshotFiles(stem string) (names []string) {
 	const levels = 2
 	for n := 1; len(names) < levels; n++ {
-		name := "before.snap"
+		name := stem + ".snap"
 		if n > 1 {
-			name = fmt.Sprintf("before-%d.snap", n)
+			name = fmt.Sprintf("%s-%d.snap", stem, n)
 		}
 		if !pathExists(name) {
 			names = append(names, name)

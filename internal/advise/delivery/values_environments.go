@@ -39,7 +39,8 @@ func (pl *placer) reachesFurtherThanChange(d *deployer, f *file) bool {
 			read = slashpath.Join(path.Dir(read), "Chart.yaml")
 		}
 		showsOthers := slices.ContainsFunc(own[i+1:], pl.hasUnreadCounterpart)
-		return showsOthers && (editsOverride || editsManifest) || editsOverride && len(pl.sharers(d, read)) == 0
+		editsOwnOverride := editsOverride && len(pl.sharers(d, read)) == 0
+		return editsOwnOverride || showsOthers && (editsOverride || editsManifest)
 	}
 	return false
 }
@@ -60,7 +61,8 @@ func (pl *placer) extentOfChange(v *view) (editsOverride, editsManifest bool) {
 		}
 		for name := range d.reads {
 			isCause := isChanged(name) && slices.Contains(pl.options.Causes, pl.fromTop(name))
-			editsManifest = editsManifest || isCause && !isValues[name] && path.Base(name) != "Chart.yaml"
+			isManifest := !isValues[name] && path.Base(name) != "Chart.yaml"
+			editsManifest = editsManifest || isCause && isManifest
 		}
 	}
 	return editsOverride, editsManifest

@@ -228,7 +228,8 @@ func (pl *placer) describeSideEffect(t *task, r *helmRelease, list valuePath, be
 	var others []string
 	for _, o := range after {
 		isKept := slices.ContainsFunc(before, func(old *object) bool { return bytes.Equal(old.document.Text, o.document.Text) })
-		if !isKept && t.existing != nil && (o.id.Kind != t.Object.Kind || !mightRenderAs(o.id.Name, t.Object.Name)) {
+		mightBeEdited := o.id.Kind == t.Object.Kind && mightRenderAs(o.id.Name, t.Object.Name)
+		if !isKept && t.existing != nil && !mightBeEdited {
 			others = append(others, o.id.Kind+" "+o.id.Name)
 		}
 	}

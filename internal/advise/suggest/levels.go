@@ -68,7 +68,8 @@ func (c *client) gainedHost() bool {
 }
 
 func (o *Options) comparesLevels() bool {
-	return o.Canary == "" && !o.DeclaredOnly && !o.AddOnly && !o.isPlanStep
+	hasOneLevel := o.Canary != "" || o.AddOnly || o.isPlanStep
+	return !hasOneLevel && !o.DeclaredOnly
 }
 
 // IsEstimate is false if the saving of the level was predicted.

@@ -61,7 +61,8 @@ func (a *advisor) addNotes() error {
 		candidates = slices.Concat(candidates,
 			a.serviceExports(costly, users), a.routeExports(a.costlyRoutes(), users), a.unusedNamespaces(users))
 	}
-	if a.PrefersPlan && a.makesPlan() && len(a.report.Proposals) > 0 && len(a.report.Missing) == 0 {
+	onlyNarrows := len(a.report.Proposals) > 0 && len(a.report.Missing) == 0
+	if a.PrefersPlan && a.makesPlan() && onlyNarrows {
 		return nil
 	}
 	return a.addVerified(candidates)

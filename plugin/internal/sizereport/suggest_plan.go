@@ -12,7 +12,8 @@ import (
 
 // LeadsWithPlan reports whether the plan replaces the ranking. Missing hosts come first, and the ranking explains a lack of proposals.
 func LeadsWithPlan(r *suggest.Report) bool {
-	return r.Plan != nil && len(r.Plan.Steps)+len(r.Proposals) > 0 && len(r.Missing) == 0 && !incomplete(r)
+	hasChanges := r.Plan != nil && len(r.Plan.Steps)+len(r.Proposals) > 0
+	return hasChanges && len(r.Missing) == 0 && !incomplete(r)
 }
 
 func isPlanned(r *suggest.Report, kind suggest.StepKind) bool {
@@ -175,10 +176,14 @@ func (r *suggestPage) printPlanStep(p *textui.Printer, i int) {
 		section.Notes(r.command.filterNotes(s.Note())...)
 	case suggest.NamespaceSidecars, suggest.WorkloadSidecars:
 		c := r.command.forStep(r.Plan, i)
-		printSteps(section, numbered(c.planSteps(r.Report, s)), c)
-		if !c.Demo {
-			section.Text(c.undoText(s.Sidecars()))
+		steps := c.planSteps(r.Report, s)
+		if c.Demo { // it has one step, whose commands fit 80 columns only without the indentation of a list
+			section.Text(steps[0].Text)
+			section.Code(steps[0].Code)
+			return
 		}
+		printSteps(section, numbered(steps), c)
+		section.Text(c.undoText(s.Sidecars()))
 	}
 }
 

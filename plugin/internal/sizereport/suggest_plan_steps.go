@@ -48,7 +48,7 @@ func (c Commands) afterward() string {
 	case c.Demo:
 		return ""
 	case c.Running && !c.Live:
-		return " Afterward, save the cluster again, and run suggest again."
+		return " Afterward, run " + c.SaveAgain + ", and run suggest on that file."
 	}
 	return " Afterward, run suggest again."
 }
@@ -87,7 +87,8 @@ func (c Commands) undoText(sidecars *suggest.Report) string {
 
 // afterHiding returns how to check the edited manifests, and how to undo the step.
 func (c Commands) afterHiding(n *suggest.Note) (notes []textui.Note) {
-	if len(n.StepsWithoutCommand()) > 0 && c.Directory != "" && c.Diff != "" && !c.DiffIsOnSnapshot {
+	checksRepository := c.Directory != "" && c.Diff != "" && !c.DiffIsOnSnapshot
+	if len(n.StepsWithoutCommand()) > 0 && checksRepository {
 		notes = append(notes, textui.Note{Text: "Check the edits, commit them, and deploy them:", Code: c.Diff + " --fail-on lost"})
 	}
 	subject := "a command"

@@ -35,6 +35,7 @@ type Commands struct {
 	Preview         string // takes the flags of a setting; it can have several lines
 	Check           string // finds the hosts that the Sidecars omit
 	Snapshot        string // empty if no step needs a snapshot
+	SaveAgain       string // saves the cluster, of which the input is a copy, to a new file
 	Scope           string // empty unless the saving can be confirmed in a cluster
 
 	// NewSnapshots are file names for Snapshot, one for each Sidecar step. None exists yet, because an earlier one can be the baseline.
@@ -168,8 +169,9 @@ func managerOf(r *suggest.Report) (manager string) {
 }
 
 func nextSteps(r *suggest.Report, c Commands) []textui.Note {
+	hasNothingToDo := len(r.Proposals) == 0 && (r.Traffic != nil || len(r.Notes) == 0)
 	switch {
-	case len(r.Proposals) == 0 && (r.Traffic != nil || len(r.Notes) == 0) || incomplete(r) || r.HasOnlyGateways() || LeadsWithPlan(r):
+	case hasNothingToDo, incomplete(r), r.HasOnlyGateways(), LeadsWithPlan(r):
 		return nil
 	case r.Traffic == nil:
 		const text = "Verify the changes against the traffic in your cluster's Prometheus, or specify a file with --traffic:"

@@ -36,10 +36,12 @@ func (p *Preview) open() {
 	if _, err := os.Stat(p.path); err != nil {
 		return
 	}
-	var err error
-	if p.target, err = delivery.NewTarget(p.path); err == nil {
-		p.repository, _ = Open(p.ctx, p.target, p.in, false)
+	target, err := delivery.NewTarget(p.path)
+	if err != nil {
+		return
 	}
+	p.target = target
+	p.repository, _ = Open(p.ctx, target, p.in, false)
 }
 
 // SetOptions implements suggest.Options.AsUpdate.
