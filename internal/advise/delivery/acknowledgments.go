@@ -83,11 +83,12 @@ func (s *stage) revise(sidecar map[string]any) {
 	}
 }
 
-// revised returns an object's value with its acknowledgments revised, so that a comparison of renderings ignores that edit.
+// revised returns an object's value with its acknowledgments revised and without its origins, so that a comparison ignores those edits.
 func (s *stage) revised(o *object) map[string]any {
 	value := o.value()
 	if s.comments != nil && isSidecar(o.document.ID) {
 		s.revise(value)
+		deleteOrigins(value)
 	}
 	return value
 }

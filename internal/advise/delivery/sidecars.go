@@ -108,13 +108,15 @@ func onlyGains(before, after [][]string) bool {
 type Sidecars struct {
 	Maintained map[snapshot.Key]bool
 	// Pending are missing from the mesh, or differ from its version. The changes must be verified as if they were applied.
-	Pending  []Sidecar
+	Pending []Sidecar
+	// Origins has the annotation of each maintained Sidecar. A nil value means that it cannot be edited.
+	Origins  map[snapshot.Key]*string
 	Warnings []string
 }
 
 // Sidecars compares the repository's Sidecars with the mesh.
 func (r *Repository) Sidecars() Sidecars {
-	out := Sidecars{Maintained: map[snapshot.Key]bool{}}
+	out := Sidecars{Maintained: map[snapshot.Key]bool{}, Origins: map[snapshot.Key]*string{}}
 	snap := r.inventory.options.Mesh
 	namespaces := namespacesInUse(snap)
 	var names []string
@@ -125,6 +127,10 @@ func (r *Repository) Sidecars() Sidecars {
 				continue
 			}
 			out.Maintained[s.Key()] = true
+			out.Origins[s.Key()] = nil
+			if r.placer.canRecordOrigins(o) {
+				out.Origins[s.Key()] = new(s.Annotations[snapshot.OriginsAnnotation])
+			}
 			if !namespaces[namespace] && snap.Partial == "" {
 				out.Warnings = append(out.Warnings, goneText(&s, snap))
 			}

@@ -41,6 +41,8 @@ type Edit struct {
 	LogSettings int
 	// Revised counts the Sidecars whose generated acknowledgments are removed or narrowed.
 	Revised int
+	// Recorded counts the Sidecars of which the file changes only the origins.
+	Recorded int
 	// Application is the name of the new Argo CD Application in the file, or "".
 	Application string
 }
@@ -188,7 +190,7 @@ func (s *stage) describeUpdate(u *Update, placements []*placement) {
 			continue
 		}
 		u.drafts = append(u.drafts, d)
-		edit := Edit{Name: d.name, Created: d.raw == nil, Deleted: d.removes, Revised: d.revised}
+		edit := Edit{Name: d.name, Created: d.raw == nil, Deleted: d.removes, Revised: d.revised, Recorded: d.recorded}
 		isCounted := map[*Change]bool{}
 		for _, p := range d.placements {
 			if isCounted[p.Change] {

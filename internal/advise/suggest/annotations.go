@@ -15,9 +15,10 @@ func (p *proposer) restoreAnnotations(proposals []Proposal) (unknown []string) {
 	existing := p.existingSidecars()
 	for i := range proposals {
 		s := &proposals[i].sidecar
-		proposals[i].moved = s.Source.File != "" && p.Destination != nil && !p.Destination.has(s)
+		hasManifest := s.Source.File != "" && !existing.isExported(s, p.snap.Running())
+		proposals[i].moved = hasManifest && p.Destination != nil && !p.Destination.has(s)
 		if annotations, ok := existing.annotationsOf(s); ok {
-			s.Annotations = annotations
+			s.Annotations = withOrigins(annotations, proposals[i].origins)
 		} else if proposals[i].Update && !p.Destination.has(s) {
 			unknown = append(unknown, s.Namespace+"/"+s.Name)
 		}
@@ -45,6 +46,14 @@ func (o *Options) existingSidecars() existingSidecars {
 func (e existingSidecars) isAuthored(s *sidecar) bool {
 	m, isKnown := e[[2]string{s.Namespace, s.Name}]
 	return isKnown && m.GetUID() == "" && s.Source.File != ""
+}
+
+// isExported reports a Sidecar from the output of kubectl get, or from a snapshot of a running mesh.
+func (e existingSidecars) isExported(s *sidecar, isRunning bool) bool {
+	if m, isKnown := e[[2]string{s.Namespace, s.Name}]; isKnown {
+		return m.GetUID() != ""
+	}
+	return isRunning
 }
 
 // annotationsOf returns a copy of a Sidecar's annotations, without kubectl's record of the last apply.

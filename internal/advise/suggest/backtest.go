@@ -108,6 +108,7 @@ func findNewCalls(past *evidence) (calls []newCall) {
 // backtest drafts the Sidecars of a level from the earlier days, and looks up each new call in their scopes.
 func (h *history) backtest(level Level) (*Backtest, error) {
 	past := newTrialDrafter(h.invocation, h.past, level)
+	past.ignoresUses = true
 	drafts, err := past.drafts()
 	if err != nil {
 		return nil, err

@@ -15,13 +15,32 @@ type Destination struct {
 	// Maintained are the Sidecars that it already has.
 	Maintained map[snapshot.Key]bool
 	// Pending replace the Sidecars of the mesh, so that edits which are not applied yet are verified too.
-	Pending  []snapshot.Config[*networking.Sidecar]
+	Pending []snapshot.Config[*networking.Sidecar]
+	// Origins has the annotation in the manifest of each maintained Sidecar. A nil value means that it cannot be edited.
+	Origins  map[snapshot.Key]*string
 	Warnings []string
 	// Decline returns the reason for each namespace whose proposals it does not take. The report then omits those. It can be nil.
 	Decline func([]Proposal, Comments) (map[string]Skipped, error)
 }
 
 func (d *Destination) has(s *sidecar) bool { return d != nil && s != nil && d.Maintained[s.Key()] }
+
+// originsOf returns the annotation in a Sidecar's manifest.
+func (d *Destination) originsOf(s *sidecar) (text string, isEditable bool) {
+	if d == nil || d.Origins[s.Key()] == nil {
+		return "", false
+	}
+	return *d.Origins[s.Key()], true
+}
+
+// cannotAnnotate reports a maintained Sidecar whose manifest is shared or generated.
+func (d *Destination) cannotAnnotate(s *sidecar) bool {
+	if d == nil {
+		return false
+	}
+	text, isKnown := d.Origins[s.Key()]
+	return isKnown && text == nil
+}
 
 // keeps reports whether a maintained Sidecar imports another namespace by name. Someone might have added it for calls that no data shows.
 func (d *Destination) keeps(s *sidecar, e entry) bool {

@@ -21,11 +21,14 @@ import (
 type drafter struct {
 	*invocation
 	*requirements
-	drafted  map[snapshot.Key]bool         // new workload Sidecars
-	labeled  map[[3]string][]*client       // by namespace, label and value; built on first use
-	imported *importedServices             // see importedBy
-	heldBy   map[*client]KeptReason        // see holdBack
-	fresh    map[listenerOf]map[entry]bool // see freshEntries
+	drafted   map[snapshot.Key]bool    // new workload Sidecars
+	labeled   map[[3]string][]*client  // by namespace, label and value; built on first use
+	imported  *importedServices        // see importedBy
+	heldBy    map[*client]KeptReason   // see holdBack
+	inherited map[*target]*inheritance // see inheritanceOf
+
+	// ignoresUses omits the uses in the origins, which have no dates, and can include the week of a backtest.
+	ignoresUses bool
 
 	serviceIndexes xdslist.Recent
 }
@@ -44,6 +47,8 @@ type draft struct {
 	needs    needs    // hosts whose configuration must not change
 	missing  needs    // hosts to add to an existing Sidecar
 	support  needs    // hosts imported only because verification showed that needed ones depend on them
+	earlier  needs    // see earlierNeeds
+	origins  string   // see originsAfter
 	requires []*draft // the workload Sidecars that were split off
 	sidecar  sidecar
 	hosts    []Host
@@ -93,7 +98,7 @@ func (b *baseline) exists(meta *snapshot.Meta) bool {
 func (dr *drafter) drafts() ([]*draft, error) {
 	dr.drafted = map[snapshot.Key]bool{}
 	dr.heldBy = map[*client]KeptReason{}
-	dr.fresh = map[listenerOf]map[entry]bool{}
+	dr.inherited = map[*target]*inheritance{}
 	if dr.Canary != "" {
 		return dr.canary()
 	}

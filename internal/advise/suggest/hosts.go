@@ -193,6 +193,7 @@ func (dr *drafter) writeHosts(d *draft) (changed bool) {
 		listeners = append(listeners, &networking.IstioEgressListener{})
 	}
 	d.hosts, d.sidecar.Spec.Egress = nil, listeners
+	d.earlier = dr.earlierNeeds(d)
 	for i, listener := range listeners {
 		l := dr.narrow(d, i, listener)
 		// The traffic data has no ports, so a missing host is added for all of them.
@@ -253,7 +254,7 @@ func (dr *drafter) narrow(d *draft, index int, listener *networking.IstioEgressL
 	}
 	for _, text := range listener.GetHosts() {
 		e := l.parse(text)
-		isReplaced := d.replaceable(e) && !dr.Destination.keeps(t.applied, e) || dr.servesNeighbors(d, index, e)
+		isReplaced := d.replaceable(e) && !dr.Destination.keeps(t.applied, e) || dr.servesNeighbors(d, text, e)
 		if isReplaced && !d.addOnly && !dialedDirectly(listener) {
 			l.limits = append(l.limits, e)
 		} else if text == "./*" {
@@ -261,11 +262,11 @@ func (dr *drafter) narrow(d *draft, index int, listener *networking.IstioEgressL
 		} else if t.applied == nil {
 			l.keep(text, cmp.Or(importsKept(d.clients), "imported today"))
 		} else {
-			l.keep(text, cmp.Or(d.needs[e.host], "kept from "+refText(t.applied.Ref())))
+			l.keep(text, cmp.Or(d.needs[e.host], d.earlier[e.host], "kept from "+refText(t.applied.Ref())))
 		}
 	}
 	if len(l.limits) > 0 {
-		dr.addNeeded(l, d, index, dr.Exact)
+		dr.addNeeded(l, d, index)
 	}
 	return l
 }
@@ -274,25 +275,25 @@ func (dr *drafter) newHostList(t *target) *hostList {
 	return &hostList{namespace: t.namespace, lines: needs{}, patterns: map[string][]string{}, secrets: dr.Secrets, routed: dr.report.routed}
 }
 
-// addNeeded adds the hosts of a draft that one listener imports now. With exact, it shortens no list to "namespace/*".
-func (dr *drafter) addNeeded(l *hostList, d *draft, index int, exact bool) {
+// addNeeded adds the hosts of a draft that one listener imports now.
+func (dr *drafter) addNeeded(l *hostList, d *draft, index int) {
 	t := d.target
 	if !d.listsOwn {
 		l.addNamespace(t.namespace, "own namespace")
 	}
 	hosts := maps.Clone(d.needs)
 	hosts.merge(d.support)
-	hosts.merge(dr.endedNeeds(d))
+	hosts.merge(d.earlier)
 	for _, s := range t.scopes {
 		from := dr.importedBy(s, index)
-		if !exact {
+		if !dr.Exact {
 			for _, namespace := range dr.mostlyNeeded(s, from, d.needs) {
 				if namespace != t.namespace {
 					l.addNamespace(namespace, "the entire namespace is imported, because the workloads may need at least half of its services")
 				}
 			}
 		}
-		dr.addUnknownNamespaces(l, s.View, d.needs)
+		dr.addUnknownNamespaces(l, s.View, hosts)
 		l.addHosts(dr.index(s.View), from, hosts, true)
 		l.addUndefined(dr.index(s.View), d.needs)
 	}

@@ -3,15 +3,45 @@ package suggest
 import (
 	"slices"
 	"strings"
+
+	"k8s.io/apimachinery/pkg/util/sets"
 )
 
-// A new workload Sidecar starts from its namespace's Sidecar. It does not inherit an entry that a fresh Sidecar for that namespace
-// would contain, because the evidence shows who needs it. Any other entry was added by hand or is no longer observed, and stays.
+// A new workload Sidecar starts from its namespace's Sidecar. It omits an entry only if the origins of that Sidecar show
+// that suggest generated it, and that the workload never used it.
 
-// listenerOf identifies an egress listener of a target's Sidecar.
-type listenerOf struct {
-	target *target
-	index  int
+// inheritance is what the origins of a namespace's Sidecar mean for its workloads.
+type inheritance struct {
+	origins
+	// unclaimed are the hosts of anyWorkload, and of workloads that no longer exist, but might have been renamed.
+	unclaimed sets.Set[string]
+}
+
+func (dr *drafter) inheritanceOf(t *target) *inheritance {
+	if known := dr.inherited[t]; known != nil {
+		return known
+	}
+	in := &inheritance{origins: parseOrigins(dr.originsText(t)), unclaimed: sets.New[string]()}
+	dr.inherited[t] = in
+	if dr.ignoresUses {
+		clear(in.used)
+	}
+	if len(in.used) == 0 {
+		return in
+	}
+	retired := sets.KeySet(in.used)
+	for _, other := range dr.targets {
+		if other.namespace != t.namespace {
+			continue
+		}
+		for _, c := range other.clients {
+			retired.Delete(c.originName())
+		}
+	}
+	for name := range retired {
+		in.unclaimed.Insert(in.used[name].UnsortedList()...)
+	}
+	return in
 }
 
 // replacesNamespaceList reports a new workload Sidecar that lists the hosts of clients which use their namespace's Sidecar now.
@@ -20,63 +50,40 @@ func (d *draft) replacesNamespaceList() bool {
 }
 
 // servesNeighbors reports an entry of the namespace's Sidecar that a draft needs only as far as its own clients use it.
-func (dr *drafter) servesNeighbors(d *draft, index int, e entry) bool {
-	if !d.replacesNamespaceList() || d.needs.has(e.host) || e.host == "*" && !d.replaceable(e) {
+func (dr *drafter) servesNeighbors(d *draft, text string, e entry) bool {
+	if !d.replacesNamespaceList() || !dr.inheritanceOf(d.target).generated.Has(d.target.withoutDomain(text)) {
 		return false
 	}
-	return dr.freshEntries(listenerOf{d.target, index})[e]
+	if e.host == "*" {
+		return d.replaceable(e)
+	}
+	return !d.needs.has(e.host) && !d.earlier.has(e.host)
 }
 
-// freshEntries returns the entries of a fresh namespace Sidecar. They include the needed hosts that it would shorten to
-// "namespace/*", because the existing Sidecar can list those by name.
-func (dr *drafter) freshEntries(listener listenerOf) map[entry]bool {
-	if known, isCached := dr.fresh[listener]; isCached {
-		return known
-	}
-	t := listener.target
-	whole := &draft{target: t, clients: t.clients, needs: dr.needsOfTarget(t)}
-	entries := map[entry]bool{}
-	var added []entry
-	for _, exact := range []bool{false, true} {
-		l := dr.newHostList(t)
-		l.limits = []entry{{"*", "*"}}
-		dr.addNeeded(l, whole, listener.index, exact)
-		for text := range l.lines {
-			entries[l.parse(text)] = true
-		}
-		if !exact {
-			added = addedWildcards(t.applied, listener.index, l)
-		}
-	}
-	for _, e := range added {
-		delete(entries, e)
-	}
-	dr.fresh[listener] = entries
-	return entries
-}
-
-// addedWildcards returns "namespace/*" for each namespace of which a listener names a host that a fresh list does not.
-// A generated wildcard replaces such hosts, so one that is listed beside them was added by hand.
-func addedWildcards(s *sidecar, index int, fresh *hostList) (added []entry) {
-	listeners := s.Spec.GetEgress()
-	if index >= len(listeners) {
+// earlierNeeds returns the hosts that a draft's clients once used, and that the current evidence might lack.
+func (dr *drafter) earlierNeeds(d *draft) needs {
+	if !d.replacesNamespaceList() {
 		return nil
 	}
-	for _, text := range listeners[index].GetHosts() {
-		_, isFresh := fresh.lines[text]
-		if e := fresh.parse(text); e.host != "*" && !isFresh {
-			added = append(added, entry{e.namespace, "*"})
+	t, earlier := d.target, newHostEvidence()
+	in := dr.inheritanceOf(t)
+	for _, c := range d.clients {
+		for host := range in.used[c.originName()] {
+			earlier.related.add(t.withDomain(host), "observed earlier")
 		}
 	}
-	return added
+	for host := range in.unclaimed {
+		earlier.related.add(t.withDomain(host), "observed earlier in this namespace")
+	}
+	dr.addEndedCalls(earlier.related, d)
+	return dr.needsFrom(t, []*hostEvidence{&earlier}, nil)
 }
 
-// endedNeeds returns the hosts that a draft's clients used so long ago that no other evidence has them.
-func (dr *drafter) endedNeeds(d *draft) needs {
-	if dr.traffic == nil || !d.replacesNamespaceList() {
-		return nil
+func (dr *drafter) addEndedCalls(hosts needs, d *draft) {
+	if dr.traffic == nil {
+		return
 	}
-	t, ended := d.target, newHostEvidence()
+	t := d.target
 	for _, call := range dr.traffic.EndedCalls() {
 		mightBeCaller := func(c *client) bool {
 			return slices.Contains(c.names(), call.Client) || strings.HasPrefix(call.Client, c.id()+"-")
@@ -85,8 +92,7 @@ func (dr *drafter) endedNeeds(d *draft) needs {
 			continue
 		}
 		for _, host := range dr.index(t.scopes[0].View).LookUp(call.Host, t.namespace) {
-			ended.related.add(host, "observed more than 400 days ago")
+			hosts.add(host, "observed more than 400 days ago")
 		}
 	}
-	return dr.needsFrom(t, []*hostEvidence{&ended}, nil)
 }

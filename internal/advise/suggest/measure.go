@@ -137,6 +137,7 @@ func (p *proposer) measure(drafts []*draft, applied *result.Audit) []Proposal {
 			proposal.replaces = d.target.applied.Ref()
 		}
 		proposal.silenced = d.silenced
+		proposal.origins = d.origins
 		proposal.ManagedBy = p.managerOf(d.target)
 		for _, c := range d.clients {
 			proposal.Proxies += len(c.proxies)

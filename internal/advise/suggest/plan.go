@@ -237,6 +237,8 @@ func (d *Destination) alsoMaintaining(written map[snapshot.Key]bool) *Destinatio
 		out.Decline = d.Decline
 		out.Pending = slices.DeleteFunc(slices.Clone(d.Pending), func(s sidecar) bool { return written[s.Key()] })
 		maps.Copy(out.Maintained, d.Maintained)
+		out.Origins = maps.Clone(d.Origins)
+		maps.DeleteFunc(out.Origins, func(key snapshot.Key, _ *string) bool { return written[key] })
 	}
 	return out
 }

@@ -1,6 +1,7 @@
 package suggest
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -16,22 +17,35 @@ func maintaining(namespace, name string) *Destination {
 func TestWorkloadSidecarsInherit(t *testing.T) {
 	const calls = "shop,web,a.api\nshop,cart,b.api\n"
 	const halfOfOps = "shop,cart,a.ops\nshop,cart,b.ops\nshop,cart,c.ops\nshop,cart,d.ops\nshop,web,e.ops\n"
-	for name, c := range map[string]struct{ hosts, observed, want string }{
-		"a neighbor's host":         {"api/a.api@, api/b.api@", calls, "api/a.api@"},
-		"a host that was added":     {"api/a.api@, api/b.api@, api/c.api@", calls, "api/a.api@ api/c.api@"},
-		"a wildcard that was added": {"api/*", calls, "api/*"},
-		"a generated wildcard":      {"ops/*", halfOfOps, "ops/e.ops@"},
+	const generated = "generated: api/a.api.svc api/b.api.svc\n"
+	const both = "api/a.api@, api/b.api@"
+	for name, c := range map[string]struct{ hosts, origins, observed, want string }{
+		"a neighbor's host":          {both, generated, calls, "api/a.api@"},
+		"a Sidecar without origins":  {both, "", calls, "api/a.api@ api/b.api@"},
+		"malformed origins":          {both, generated + "web uses b.api.svc", calls, "api/a.api@ api/b.api@"},
+		"a host that was added":      {both + ", api/c.api@", generated, calls, "api/a.api@ api/c.api@"},
+		"an added host of cart":      {both + ", api/c.api@", generated, calls + "shop,cart,c.api\n", "api/a.api@ api/c.api@"},
+		"a host that web once used":  {both, generated + "web uses: b.api.svc", calls, "api/a.api@ api/b.api@"},
+		"a host that cart once used": {both, generated + "cart uses: b.api.svc", "shop,web,a.api\nshop,cart,a.api\n", "api/a.api@"},
+		"a renamed workload":         {both, generated + "site uses: b.api.svc", calls, "api/a.api@ api/b.api@"},
+		"a wildcard that was added":  {"api/*", "", calls, "api/*"},
+		"a generated wildcard":       {"ops/*", "generated: ops/*", halfOfOps, "ops/e.ops@"},
+		"an earlier use of a wildcard": {
+			"ops/*", "generated: ops/*\nweb uses: a.ops.svc", halfOfOps, "ops/a.ops@ ops/e.ops@",
+		},
 		"a wildcard that was added for a mostly needed namespace": {
-			"ops/*, ops/a.ops@", halfOfOps, "ops/*",
+			"ops/*, ops/a.ops@", "generated: ops/a.ops.svc", halfOfOps, "ops/*",
 		},
 		"a host that was added before its namespace was mostly needed": {
-			"ops/a.ops@, ops/b.ops@, ops/c.ops@, ops/d.ops@, ops/e.ops@, ops/j.ops@", halfOfOps, "ops/e.ops@ ops/j.ops@",
+			"ops/a.ops@, ops/b.ops@, ops/c.ops@, ops/d.ops@, ops/e.ops@, ops/j.ops@",
+			"generated: ops/a.ops.svc ops/b.ops.svc ops/c.ops.svc ops/d.ops.svc ops/e.ops.svc", halfOfOps, "ops/e.ops@ ops/j.ops@",
 		},
-		"istiod's namespace": {"api/a.api@, api/b.api@, istio-system/*", calls, "api/a.api@ istio-system/*"},
+		"istiod's namespace": {both + ", istio-system/*", generated, calls, "api/a.api@ istio-system/*"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			annotated := fmt.Sprintf("name: default, annotations: {%s: %q}", snapshot.OriginsAnnotation, c.origins)
 			mesh := baseMesh() + deployment("shop/cart", 1, "") + service("shop/cart", httpPort) +
-				object("Sidecar", "shop/default", "egress: [{hosts: [./*, "+c.hosts+"]}]")
+				strings.Replace(object("Sidecar", "shop/default", "egress: [{hosts: [./*, "+c.hosts+"]}]"), "name: default", annotated, 1)
 			snap, o := prepare(t, mesh, c.observed, Options{Per: PerWorkload, Namespace: "shop", Destination: maintaining("shop", "default")})
 			r, err := Run(t.Context(), snap, o)
 			if err != nil {
@@ -41,6 +55,26 @@ func TestWorkloadSidecarsInherit(t *testing.T) {
 				t.Errorf("got %q, want %q", summary(r), want)
 			}
 		})
+	}
+}
+
+func FuzzOrigins(f *testing.F) {
+	f.Add("generated: bank/* api/a.api.svc\nweb uses: a.api.svc\nany workload uses: b.example\n")
+	f.Fuzz(func(t *testing.T, text string) {
+		once := parseOrigins(text).String()
+		if twice := parseOrigins(once).String(); twice != once {
+			t.Errorf("%q becomes %q, and then %q", text, once, twice)
+		}
+	})
+}
+
+func TestFallbackHostsAreNotUnused(t *testing.T) {
+	mesh := baseMesh() + deployment("shop/cart", 1, "") +
+		object("Sidecar", "shop/default", "egress: [{hosts: [./*, api/a.api@, api/b.api@, api/c.api@]}]") +
+		object("Sidecar", "shop/web", "workloadSelector: {labels: {app: web}}, egress: [{hosts: [./*, api/a.api@]}]")
+	r := run(t, mesh, "shop,web,a.api\nshop,cart,b.api\n", Options{Namespace: "shop"})
+	if len(r.Unused) != 1 || !slices.Equal(r.Unused[0].Hosts, []string{expand("api/c.api@")}) {
+		t.Errorf("unused: %+v", r.Unused)
 	}
 }
 

@@ -46,6 +46,7 @@ func (p *proposer) proposeSidecars(depth verification) error {
 	for _, d := range all {
 		d.acknowledge(p.earlier)
 	}
+	p.recordOrigins(all)
 	applied, err := p.verify(all, depth)
 	if err != nil {
 		return err

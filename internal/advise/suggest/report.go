@@ -80,8 +80,9 @@ type Report struct {
 	inManifests               map[snapshot.Key]bool // the Sidecars that were read from files
 	routed                    map[string]bool       // see routedHosts
 	dependencies              *dependency.Index
-	silent                    map[string][]string // see recordSilence
-	revised                   entryRevisions      // see reviseOwnEntries
+	silent                    map[string][]string     // see recordSilence
+	revised                   entryRevisions          // see reviseOwnEntries
+	origins                   map[snapshot.Key]string // see recordOrigins
 
 	current *audit.Computation
 	applied func() (*audit.Computation, error) // the mesh with the listed proposals
@@ -171,6 +172,7 @@ type Proposal struct {
 	sidecar  sidecar
 	earlier  *replaced      // see rememberReplaced
 	silenced []ignore.Entry // see draft
+	origins  string         // see draft
 	rank     rank
 	saved    loads
 }

@@ -10,6 +10,7 @@ import (
 func (p *proposer) findUnused() {
 	var drafts []*draft
 	unused := map[*draft][]string{}
+	byNamespace := p.targetsByNamespace()
 	for _, t := range p.targets {
 		if p.traffic == nil || !t.ownsSidecar() || t.namespace == t.scopes[0].View.RootNamespace || p.blindSpot(t.clients) != "" {
 			continue
@@ -18,12 +19,18 @@ func (p *proposer) findUnused() {
 			continue
 		}
 		d := p.newDraft(t, t.clients, p.needsOfTarget(t))
+		isNeeded := func(host string) bool {
+			return d.missing.has(host) || slices.ContainsFunc(byNamespace[t.namespace], func(other *target) bool {
+				isServed := other == t || !t.hasSelector() // the namespace's Sidecar is the fallback of the others
+				return isServed && p.needsOfTarget(other).has(host)
+			})
+		}
 		for _, listener := range d.sidecar.Spec.GetEgress() {
 			listener.Hosts = slices.DeleteFunc(listener.Hosts, func(text string) bool {
 				namespace, host, _ := strings.Cut(text, "/")
 				svc := t.scopes[0].Service(host)
 				// An entry for another namespace than the service's imports routes.
-				if svc == nil || p.needsOfTarget(t).has(host) || d.missing.has(host) || !slices.Contains([]string{svc.Namespace, ".", "*"}, namespace) {
+				if svc == nil || isNeeded(host) || !slices.Contains([]string{svc.Namespace, ".", "*"}, namespace) {
 					return false
 				}
 				unused[d] = append(unused[d], text)

@@ -22,7 +22,7 @@ func keepAnnotation(key string) bool {
 	switch key {
 	case SailIstioAnnotation, IstioctlAnnotation, OptInInjectorAnnotation:
 		return true
-	case SidecarCNIAnnotation, KeepImportsAnnotation, "ingressclass.kubernetes.io/is-default-class":
+	case SidecarCNIAnnotation, KeepImportsAnnotation, OriginsAnnotation, "ingressclass.kubernetes.io/is-default-class":
 		return true
 	case "kubernetes.io/ingress.class", AssumedAnnotation, result.IgnoreAnnotation, "resource.opentelemetry.io/service.name", pausedAnnotation, pausedAtAnnotation:
 		return true
@@ -129,3 +129,6 @@ func agentEnvironment(env []corev1.EnvVar) []corev1.EnvVar {
 
 // KeepImportsAnnotation marks a Sidecar that suggest must not narrow.
 const KeepImportsAnnotation = "mesh-audit/keep-imports"
+
+// OriginsAnnotation records which entries suggest has added to a namespace's Sidecar, and which hosts each workload has used.
+const OriginsAnnotation = "mesh-audit/origins"

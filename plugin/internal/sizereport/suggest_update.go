@@ -45,7 +45,7 @@ func printEdit(p *textui.Printer, e delivery.Edit) {
 		p.Text("Added Argo CD Application " + e.Application + ", which deploys the new Sidecars, in " + e.Name + ".")
 	case e.Objects > e.LogSettings:
 		p.Text("Added or changed " + textui.Count(e.Objects-e.LogSettings, "Sidecar", "Sidecars") + " in " + e.Name + ".")
-	case e.Objects+e.Listed+e.Revised > 0:
+	case e.Objects+e.Listed+e.Revised+e.Recorded > 0:
 	case e.Created:
 		p.Text("Created " + e.Name + ".")
 	default:
@@ -53,6 +53,10 @@ func printEdit(p *textui.Printer, e delivery.Edit) {
 	}
 	if e.Revised > 0 {
 		p.Text("Updated the acknowledgments of " + textui.Count(e.Revised, "Sidecar", "Sidecars") + " in " + e.Name + ". Deploy that file.")
+	}
+	if e.Recorded > 0 {
+		p.Text("Recorded the hosts that workloads use in the annotation of " + textui.Count(e.Recorded, "Sidecar", "Sidecars") +
+			" in " + e.Name + ". No proxy changes.")
 	}
 	if e.LogSettings > 0 {
 		p.Text("Added " + textui.Count(e.LogSettings, "Telemetry resource", "Telemetry resources") + " to " + e.Name + ".")

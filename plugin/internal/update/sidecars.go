@@ -29,7 +29,8 @@ func NewSidecars(ctx context.Context, repository *delivery.Repository, options *
 	existing := repository.Sidecars()
 	options.Secrets = repository.Secrets()
 	options.Destination = &suggest.Destination{
-		Maintained: existing.Maintained, Pending: existing.Pending, Warnings: slices.Concat(repository.Warnings, existing.Warnings),
+		Maintained: existing.Maintained, Pending: existing.Pending, Origins: existing.Origins,
+		Warnings: slices.Concat(repository.Warnings, existing.Warnings),
 		Decline: func(proposals []suggest.Proposal, comments suggest.Comments) (map[string]suggest.Skipped, error) {
 			return s.prepare(ctx, proposals, comments)
 		},
@@ -48,7 +49,7 @@ func (s *Sidecars) prepare(
 			return nil, err
 		}
 		batch.Changes = append(batch.Changes,
-			delivery.Change{Object: idOf(p), Manifest: manifest, Hosts: p.HostLists(), HasSelector: p.HasSelector()})
+			delivery.Change{Object: idOf(p), Manifest: manifest, Hosts: p.HostLists(), Origins: p.Origins(), HasSelector: p.HasSelector()})
 	}
 	s.batch = batch
 	isUnplaced := func(c delivery.Change) bool { return s.update.Places[c.Object].File == "" }
