@@ -118,7 +118,13 @@ func (c *changes) add(g *reach.Group) {
 	case loses:
 		row.Change = result.AccessNarrowed
 		row.LosesBackend = losesBackend(g)
-	case !gains:
+	}
+	if isAvoidedWithPort(g) {
+		spelled := *g
+		spelled.Traces = slices.Concat(g.Traces, g.WithPort)
+		row.After = permissionOf(&spelled, reach.Head, everywhere)
+	}
+	if !loses && !gains {
 		row.Change = result.AccessKept
 		if row.After.Access != result.AccessNone && g.Client.Kind != reach.AnonymousPod && reachesAnotherPod(g) {
 			c.merge(g, row, "", g.Clients)
@@ -137,6 +143,23 @@ func (c *changes) add(g *reach.Group) {
 			}
 		}
 	}
+}
+
+// isAvoidedWithPort reports whether a request that the head denies gets through with the port in its Host header.
+func isAvoidedWithPort(g *reach.Group) bool {
+	if len(g.WithPort) == 0 {
+		return false
+	}
+	keyOf := func(t *reach.Trace) string {
+		return fmt.Sprintln(t.Request.Host, t.Request.Method, t.Request.Path, detailsOf(&t.Request))
+	}
+	isDenied := map[string]bool{}
+	for _, t := range g.Traces {
+		isDenied[keyOf(t)] = dataplane.Worst(t.Paths[reach.Head]).IsDenied()
+	}
+	return slices.ContainsFunc(g.WithPort, func(t *reach.Trace) bool {
+		return isDenied[keyOf(t)] && !dataplane.Worst(t.Paths[reach.Head]).Outcome.Failed()
+	})
 }
 
 // reachesAnotherPod reports whether a request of a group can succeed outside the client's own pod, where policies apply.
@@ -176,7 +199,9 @@ func (c *changes) merge(g *reach.Group, row result.AccessChange, fate result.Cal
 	if known == nil {
 		switch row.Change {
 		case result.AccessNarrowed:
-			row.Affected = allowedOnlyIn(g, reach.Base, reach.Head)
+			if !isAvoidedWithPort(g) { // otherwise, only After is true for every Host header
+				row.Affected = allowedOnlyIn(g, reach.Base, reach.Head)
+			}
 		case result.AccessGained:
 			row.Affected = allowedOnlyIn(g, reach.Head, reach.Base)
 		default: // all requests are affected, or none

@@ -93,10 +93,14 @@ func (e *explorer) run(ctx context.Context) error {
 	e.hosts.add(r.Host)
 	for i := 0; i < len(e.hosts.list); i++ {
 		r.Host, e.portNamed = e.hosts.list[i], false
-		err := e.explorePaths(ctx, r)
-		needsPort := e.portNamed || e.spelling == exploresPort && e.avoidable.has[r.Host]
-		if err == nil && needsPort && r.Authority() == r.Host {
-			err = e.explorePaths(ctx, withPortInHost(r))
+		err := e.explorePaths(ctx, r, e.firstPaths)
+		firstPaths := e.firstPaths
+		isAvoidable := e.spelling == exploresPort && e.avoidable.has[r.Host]
+		if isAvoidable { // the avoided rule no longer reveals its paths
+			firstPaths = e.paths.list
+		}
+		if needsPort := e.portNamed || isAvoidable; err == nil && needsPort && r.Authority() == r.Host {
+			err = e.explorePaths(ctx, withPortInHost(r), firstPaths)
 		}
 		if errors.Is(err, errBudget) {
 			e.limited(BudgetExhausted)
@@ -109,9 +113,9 @@ func (e *explorer) run(ctx context.Context) error {
 }
 
 // explorePaths varies the path for one host.
-func (e *explorer) explorePaths(ctx context.Context, r dataplane.Request) error {
+func (e *explorer) explorePaths(ctx context.Context, r dataplane.Request, firstPaths []string) error {
 	e.paths, e.suffixed, e.expanded = orderedSet{}, map[string]bool{}, map[uint64]bool{}
-	for _, path := range e.firstPaths {
+	for _, path := range firstPaths {
 		e.addPath(path)
 	}
 	e.paths.add(cmp.Or(e.destination.Request.Path, "/"))

@@ -53,6 +53,8 @@ type Group struct {
 	Client      *Client // the one that was traced
 	Clients     Set     // read-only
 	Traces      []*Trace
+	// WithPort has the requests whose Host header adds the port, if that avoids a rule. With one mesh, Traces has them instead.
+	WithPort []*Trace
 }
 
 // Survey lists requests whether or not their outcome differs. It runs the search of Differences, and adds the requests that show
@@ -101,11 +103,17 @@ func encryptsTwice(t *Trace) bool {
 
 func (c *Comparison) survey(ctx context.Context, d *Destination, g *Group) (*explorer, error) {
 	e := &explorer{networks: c.Networks[:], sources: g.Client.Sources[:], destination: d, budget: c.options.Budget, surveys: true}
+	e.spelling = exploresPort
 	if c.single {
 		e.networks = e.networks[:1]
-		e.spelling = exploresPort
 	}
-	e.visit = func(t *Trace) { g.Traces = append(g.Traces, t) }
+	e.visit = func(t *Trace) {
+		if c.single || t.Request.Header.Get("Host") == d.Request.Header.Get("Host") {
+			g.Traces = append(g.Traces, t)
+		} else {
+			g.WithPort = append(g.WithPort, t)
+		}
+	}
 	e.limited = func(limit Limit) { c.addGap(Gap{limit, d.Name(), d.Request.Port}) }
 	return e, e.run(ctx)
 }
