@@ -51,6 +51,7 @@ const (
 // arrival is an external request that a Service receives.
 type arrival struct {
 	method, path string
+	host         string // empty unless a route or policy singles it out below a wildcard
 	guards       guards
 	spellsPort   bool // in its Host header
 }

@@ -11,7 +11,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
+	"github.com/mesh-audit/mesh-audit/internal/model/inventory"
 	"github.com/mesh-audit/mesh-audit/internal/resource/hostname"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
@@ -19,7 +21,19 @@ import (
 
 // leadsFromInternet reports whether a public Ingress rule leads to a Service without a gateway.
 func leadsFromInternet(n *dataplane.Network, rule *dataplane.IngressRule) bool {
-	return rule.Service() != nil && !rule.FrontsGateway && n.IsPublicRule(rule)
+	return (rule.Service() != nil || hasUnknownBackend(n, rule)) && !rule.FrontsGateway && n.IsPublicRule(rule)
+}
+
+// hasUnknownBackend reports whether the input lacks the Service or the pods behind a rule, and another source might deploy them.
+func hasUnknownBackend(n *dataplane.Network, rule *dataplane.IngressRule) bool {
+	namespace := rule.Object.Namespace
+	svc := rule.Service()
+	if svc == nil {
+		key := snapshot.Key{Kind: "Service", Namespace: namespace, Name: rule.Backend}
+		return rule.Status == 0 && n.Inventory().Object(key).Presence == inventory.Unknown
+	}
+	hasPods := slices.ContainsFunc(n.Backends(svc), func(pod *dataplane.Pod) bool { return !pod.Placeholder() })
+	return !hasPods && len(svc.Spec.Selector) > 0 && n.Inventory().Workloads(namespace).Presence == inventory.Unknown
 }
 
 // hostsOfNewIngresses returns the hosts of the public rules that the base lacks. The comparison has no requests for those rules.
@@ -45,7 +59,7 @@ func (r *risks) hostsOfNewIngresses() sets.Set[outsideHost] {
 	return hosts
 }
 
-// traceIngresses adds the requests of a host's Ingress rules. For the head, it covers only the Services in the mesh.
+// traceIngresses adds the requests of a host's Ingress rules. For the head, it covers only the Services that can be in the mesh.
 func (r *risks) traceIngresses(ctx context.Context, host string, sides [2]publications) {
 	base, head := r.networks[reach.Base], r.networks[reach.Head]
 	if host == "" || base.Mesh.Snapshot.EdgeAnnotationsUnread {
@@ -55,6 +69,10 @@ func (r *risks) traceIngresses(ctx context.Context, host string, sides [2]public
 		if !hostname.Within(host, rule.Host) || !leadsFromInternet(base, rule) {
 			continue
 		}
+		if hasUnknownBackend(base, rule) {
+			assumeIngressRule(base, rule, sides[reach.Base])
+			continue
+		}
 		// The real controller can have an identity with which the requests arrive.
 		if p := traceIngressRule(ctx, base, rule, sides[reach.Base]); len(p.arrivals) == 0 {
 			p.arrivals = []arrival{{path: cmp.Or(rule.Path, rootPath)}}
@@ -62,10 +80,25 @@ func (r *risks) traceIngresses(ctx context.Context, host string, sides [2]public
 	}
 	isReported := func(pod *dataplane.Pod) bool { return pod.InMesh() && (r.selected == nil || r.selected.has(pod)) }
 	for _, rule := range head.IngressRules() {
-		if rule.Host == host && leadsFromInternet(head, rule) && slices.ContainsFunc(head.Backends(rule.Service()), isReported) {
+		switch {
+		case rule.Host != host || !leadsFromInternet(head, rule):
+		case hasUnknownBackend(head, rule):
+			if r.selected == nil && mayBeInMesh(head, rule.Object.Namespace) {
+				assumeIngressRule(head, rule, sides[reach.Head])
+			}
+		case slices.ContainsFunc(head.Backends(rule.Service()), isReported):
 			traceIngressRule(ctx, head, rule, sides[reach.Head])
 		}
 	}
+}
+
+// assumeIngressRule adds a rule whose requests cannot be traced, because its backend is unknown.
+func assumeIngressRule(n *dataplane.Network, rule *dataplane.IngressRule, list publications) {
+	meta := snapshot.Meta{Kind: "Service", Namespace: rule.Object.Namespace, Name: rule.Backend}
+	p := list.of(n, &dataplane.Service{Config: &snapshot.Config[*corev1.ServiceSpec]{Meta: meta, Spec: &corev1.ServiceSpec{}}})
+	p.arrivals = append(p.arrivals, arrival{path: cmp.Or(rule.Path, rootPath)})
+	p.unknowns = lists.AppendNew(p.unknowns, unknownPods)
+	p.addIngress(rule)
 }
 
 // traceIngressRule traces a rule's requests from its controller on. The controller's own authentication is unknown.

@@ -211,6 +211,9 @@ func (r *risks) addPaths(side int, d *reach.Destination, t *reach.Trace, list pu
 			continue
 		}
 		reached = append(reached, n.Host(svc))
+		if d.Pattern != "" && t.Request.Host != d.Request.Host {
+			p.arrivals[len(p.arrivals)-1].host = t.Request.Host
+		}
 		if gateway != nil && gateway.Placeholder() {
 			p.unknowns = lists.AppendNew(p.unknowns, unknownGateway)
 		}
@@ -292,15 +295,45 @@ func (p *publication) problem(earlier []*publication, d *result.Diff) string {
 	return ""
 }
 
-// addresses returns the host or, if the Service gets only some of its paths, the host with each of those.
+// addresses returns where the Service is reachable. Below a wildcard, that can be only the hosts that its routes single out.
 func (p *publication) addresses() (list []string) {
-	isGeneral := func(a arrival) bool { return a.path == rootPath || a.path == rootPath+calls.Anything }
-	if p.address != p.callHost || slices.ContainsFunc(p.arrivals, isGeneral) {
-		return []string{p.address}
-	}
-	paths := sets.New[string]()
+	byHost := map[string][]arrival{}
 	for _, a := range p.arrivals {
+		byHost[a.host] = append(byHost[a.host], a)
+	}
+	switch general := byHost[""]; {
+	case general == nil:
+	case p.address != p.callHost && p.callHost != "*": // no route selects a path
+		return []string{p.address}
+	case slices.ContainsFunc(general, arrival.hasGeneralPath):
+		return []string{p.address}
+	default:
+		list = p.withPaths(p.address, general)
+	}
+	for _, host := range slices.Sorted(maps.Keys(byHost)) {
+		isNew := func(a arrival) bool { return len(onPath(byHost[""], a.path)) == 0 }
+		if own := selectArrivals(byHost[host], isNew); slices.ContainsFunc(own, arrival.hasGeneralPath) {
+			list = append(list, host)
+		} else {
+			list = append(list, p.withPaths(host, own)...)
+		}
+	}
+	return list
+}
+
+func (a arrival) hasGeneralPath() bool {
+	return a.path == rootPath || a.path == rootPath+calls.Anything
+}
+
+// withPaths returns an address with each path of some requests.
+func (p *publication) withPaths(address string, arrivals []arrival) (list []string) {
+	paths := sets.New[string]()
+	for _, a := range arrivals {
 		paths.Insert(a.path)
+	}
+	separator := ""
+	if address == p.address && p.callHost == "*" { // a phrase
+		separator = " for "
 	}
 	var prefix, example string
 	for _, path := range sets.List(paths) { // a prefix sorts before the paths that start with it
@@ -309,13 +342,13 @@ func (p *publication) addresses() (list []string) {
 		}
 		prefix = path
 		if slices.Contains(p.routePaths, path) {
-			list = append(list, p.address+path)
+			list = append(list, address+separator+path)
 		} else {
 			example = cmp.Or(example, path)
 		}
 	}
 	if example != "" {
-		list = append(list, p.address+" for paths such as "+example)
+		list = append(list, address+" for paths such as "+example)
 	}
 	return list
 }

@@ -186,7 +186,16 @@ func (c *classifier) checkDroppedPath(v *verdict) {
 		return
 	}
 	if paths := c.lostMatches(v.Request.Host, old, current); len(paths) > 0 { // an acceptance covers only the named paths
-		c.gaps.Add(effect.DroppedPaths(svc.Ref, v.Request.Host, paths, current))
+		gap := effect.DroppedPaths(svc.Ref, v.Request.Host, paths, current)
+		if v.Request.Host == v.Destination.Request.Host && v.Destination.Pattern != "" { // acceptance files depend on the example host
+			host := v.Destination.Pattern
+			if host == "*" {
+				host = "the catch-all host"
+			}
+			shown := effect.DroppedPaths(svc.Ref, host, paths, current)
+			gap.Text, gap.Message = shown.Text, shown.Message
+		}
+		c.gaps.Add(gap)
 	}
 }
 
