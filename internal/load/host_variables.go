@@ -9,6 +9,14 @@ import (
 	"github.com/mesh-audit/mesh-audit/internal/load/render/source"
 )
 
+// unsetPrefix distinguishes a placeholder from that of a Flux variable, so that removing postBuild changes the host.
+const unsetPrefix = "unset_"
+
+// UnsetDomain returns the placeholder for a variable that ends a host, and that nothing in the input substitutes.
+func UnsetDomain(variable string) string {
+	return strings.TrimSuffix(source.Placeholder(unsetPrefix+variable+"_host"), "-host.invalid") + ".invalid"
+}
+
 // assumeHosts returns a document with placeholders for the variables in the hosts of a Gateway or gateway route.
 // Such a host cannot reach a cluster as it is, so something outside the input substitutes it. Any value gives the same verdict.
 func (out *parsed) assumeHosts(d document) document {
@@ -44,12 +52,11 @@ func (out *parsed) assumeHosts(d document) document {
 	}
 	for _, host := range hosts {
 		assumed := shellVariable.ReplaceAllStringFunc(host, func(variable string) string {
-			// The prefix distinguishes it from the placeholder of a Flux variable, so that removing postBuild changes the host.
-			name := "unset_" + shellVariable.FindStringSubmatch(variable)[1]
-			if strings.HasSuffix(host, variable) { // it contains the domain
-				return strings.TrimSuffix(source.Placeholder(name+"_host"), "-host.invalid") + ".invalid"
+			name := shellVariable.FindStringSubmatch(variable)[1]
+			if strings.HasSuffix(host, variable) {
+				return UnsetDomain(name)
 			}
-			return source.Placeholder(name + "_name")
+			return source.Placeholder(unsetPrefix + name + "_name")
 		})
 		if assumed != host {
 			d.text = bytes.ReplaceAll(d.text, []byte(host), []byte(assumed))

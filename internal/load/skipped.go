@@ -43,7 +43,8 @@ func (out *parsed) skipInvalidGuess() {
 	out.diagnostics = slices.DeleteFunc(out.diagnostics, func(d result.Diagnostic) bool {
 		if !d.Kept {
 			const supplyValues = "Supply the real values with --values or --var."
-			message := effect.Problem("the resource is invalid with default or placeholder values (%s)", d.Text).Next(supplyValues)
+			message := effect.Problem("the resource is invalid with default or placeholder values (%s)", d.Text).
+				Next(supplyValues + " If none is missing, the template has an error.")
 			out.passed = append(out.passed, Passed{
 				Source: d.Source, Why: Template, Object: d.Object, document: d.Document, message: message.GapMessage,
 			})

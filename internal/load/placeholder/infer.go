@@ -15,7 +15,15 @@ func inferredIndexes(revisions ...Input) []*index {
 		}
 		indexes = indexAll(revisions)
 	}
-	values, changed := hostValues{}, false
+	given := givenValues(revisions[0])
+	changed := false
+	for _, in := range revisions {
+		changed = given.replace(in.Files)
+	}
+	if changed {
+		indexes = indexAll(revisions)
+	}
+	values := hostValues{}
 	for i, x := range indexes {
 		values.infer(x)
 		if i > 0 {

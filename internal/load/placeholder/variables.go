@@ -30,6 +30,38 @@ func (v hostValues) expand(text string) string {
 	return hostVariable.ReplaceAllStringFunc(text, func(name string) string { return cmp.Or(v[name], name) })
 }
 
+// givenValues applies --var to the domains that a Flux Kustomization leaves unsubstituted, because something else must substitute them.
+// It takes only those of the first revision, so that a change that removes postBuild still changes a host.
+func givenValues(first Input) hostValues {
+	values := hostValues{}
+	if len(first.Variables) == 0 {
+		return values
+	}
+	hosts := slices.Concat(slices.Collect(maps.Values(declaredHosts(first.Files)))...)
+	for _, assignment := range first.Variables {
+		name, value, _ := strings.Cut(assignment, "=")
+		placeholder := load.UnsetDomain(name)
+		if value != "" && slices.ContainsFunc(hosts, func(host string) bool { return strings.Contains(host, placeholder) }) {
+			values[placeholder] = value
+		}
+	}
+	return values
+}
+
+// replace expands the placeholders in routes, Gateways and policies. It reports whether there is any value.
+func (v hostValues) replace(files *load.Result) bool {
+	if len(v) == 0 {
+		return false
+	}
+	for i := range files.Objects {
+		o := &files.Objects[i]
+		if group := o.Obj.GetObjectKind().GroupVersionKind().Group; group == gatewayv1.GroupName || strings.HasSuffix(group, ".istio.io") {
+			o.Obj = rewritten(o.Obj, v.expand)
+		}
+	}
+	return true
+}
+
 // declaredHosts returns the hosts of each Gateway and route.
 func declaredHosts(files *load.Result) map[snapshot.Key][]string {
 	hosts := map[snapshot.Key][]string{}
@@ -140,7 +172,7 @@ func (v hostValues) solve(template, text string) bool {
 	return true
 }
 
-// apply replaces the placeholders in routes, Gateways and policies. It reports whether there was a value to apply.
+// apply replaces the placeholders, and states the assumption. It reports whether there was a value to apply.
 func (v hostValues) apply(files *load.Result) bool {
 	var assignments []string
 	for _, name := range slices.Sorted(maps.Keys(v)) {
@@ -151,12 +183,7 @@ func (v hostValues) apply(files *load.Result) bool {
 	if len(assignments) == 0 {
 		return false
 	}
-	for i := range files.Objects {
-		o := &files.Objects[i]
-		if group := o.Obj.GetObjectKind().GroupVersionKind().Group; group == gatewayv1.GroupName || strings.HasSuffix(group, ".istio.io") {
-			o.Obj = rewritten(o.Obj, v.expand)
-		}
-	}
+	v.replace(files)
 	files.Gaps = append(files.Gaps, result.Gap{Kind: result.Assumed, Counted: true, Text: fmt.Sprintf(
 		"Some route hosts contain variables with unknown values. mesh-audit assumes the following values, "+
 			"which make the routes match their Gateways: %s. Use --var KEY=VALUE to set the real values.", strings.Join(assignments, ", "))})

@@ -119,6 +119,14 @@ func (a *argoSource) chartReference() helm.Reference {
 	return helm.Reference{Name: a.Chart, Version: a.TargetRevision, Repository: a.RepoURL}
 }
 
+// notePlugin covers a chart that is not in the input, whose values can be in the options of a plugin.
+func (s *step) notePlugin(from *argoSource) {
+	if from.Plugin != nil {
+		s.warnIfNew("The options of the Argo CD plugin were added or changed, but are not checked, because mesh-audit runs no plugins.",
+			from.Plugin)
+	}
+}
+
 func (s *step) argoSource(ctx context.Context, from *argoSource, all []argoSource) ([]source.Document, error) {
 	in := &installation{ref: from.chartReference()}
 	if in.ref.Name == "" && from.Path == "" && (from.Ref != "" || len(all) > 1) {
@@ -135,12 +143,14 @@ func (s *step) argoSource(ctx context.Context, from *argoSource, all []argoSourc
 					effect.ToInput+".")
 			return nil, nil
 		}
+		s.notePlugin(from)
 		return s.argoRelease(ctx, in, from, all), nil
 	}
 	root := s.checkout(ctx, from.RepoURL, from.Path)
 	switch {
 	case root.IsZero() && (from.Helm != nil || strings.Contains(from.Path, "charts/")):
 		in.ref.Name, in.gitPath = path.Base(path.Join(normalizeGitURL(from.RepoURL), from.Path)), cmp.Or(from.Path, ".")
+		s.notePlugin(from)
 		return s.argoRelease(ctx, in, from, all), nil
 	case root.IsZero():
 		s.omitRepository(ctx, from.RepoURL, from.Path, from)
