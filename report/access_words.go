@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -86,9 +87,24 @@ func permissionText(p *result.Permission, most int) string {
 	}
 	text := strings.Join(texts, "; ")
 	if len(p.Perhaps) > 0 {
-		text += ", unless " + strings.Join(p.Perhaps, " or ") + " denies them"
+		text += ", unless " + strings.Join(mapped(p.Perhaps, filterName), " or ") + " denies them"
 	}
 	return text
+}
+
+// extensionFilter matches the name that istiod gives the Envoy filter of a WasmPlugin or a TrafficExtension.
+var extensionFilter = regexp.MustCompile(`^\w+\.istio\.io/(wasmplugin|trafficextension)/([^.]+)\.([^~]+)(~istio-translated-wasmplugin)?$`)
+
+// filterName names the resource that adds a filter, if the filter's name shows it.
+func filterName(filter string) string {
+	switch m := extensionFilter.FindStringSubmatch(filter); {
+	case m == nil:
+		return filter
+	case m[1] == "wasmplugin" || m[4] != "":
+		return "WasmPlugin " + m[2] + "/" + m[3]
+	default:
+		return "TrafficExtension " + m[2] + "/" + m[3]
+	}
 }
 
 func allowedText(a *result.AllowedRequests, most int) string {

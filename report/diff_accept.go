@@ -58,14 +58,16 @@ func (l *findingList) acceptOffers() (offers []acceptOffer) {
 }
 
 func (v *diffView) offersAccepting() bool {
-	return v.Result != "" && v.AcceptCommand != "" && v.acceptingHelps() && !v.differsOnlyByRelease()
+	hasCommand := v.Result != "" && v.AcceptCommand != ""
+	return hasCommand && v.acceptingHelps() && !v.differsOnlyByRelease()
 }
 
 // acceptingHelps reports whether --accept removes a reason for the result. In a failed check, that must be a condition,
 // because an accepted failure is still a difference.
 func (v *diffView) acceptingHelps() bool {
 	return slices.ContainsFunc(v.reasons, func(r result.DiffReason) bool {
-		return r.Decides && r.Acceptable && (v.Result == result.GateIncomplete || r.Kind == result.ReasonCondition)
+		isRemovable := v.Result == result.GateIncomplete || r.Kind == result.ReasonCondition
+		return r.Decides && r.Acceptable && isRemovable
 	})
 }
 
@@ -96,7 +98,8 @@ func (v *diffView) isAcceptingLikely() bool {
 func (v *diffView) deletesPublicHost(toHost []*result.CallChange) bool {
 	hasOtherFault := func(c *result.CallChange) bool {
 		hasRoute := c.After.Status != 0 && c.After.Flag != "NR"
-		return !v.losesHost(c) || v.isInUse(c) && (!isViaGateway(c) || hasRoute)
+		losesPublicRoute := isViaGateway(c) && !hasRoute
+		return !v.losesHost(c) || v.isInUse(c) && !losesPublicRoute
 	}
 	losesRoot := func(c *result.CallChange) bool { return isViaGateway(c) && isPlainRequest(c) }
 	return slices.ContainsFunc(toHost, losesRoot) && !slices.ContainsFunc(toHost, hasOtherFault)

@@ -203,7 +203,8 @@ func (v *diffView) accessSummary(a *result.AccessChange, most int) string {
 	calls := v.callsOf(a)
 	dependsOnAddress := slices.ContainsFunc(calls, func(c *result.CallChange) bool { return c.Call.Client != "" })
 	affected := affectedText(a, most)
-	hidesChange := dependsOnAddress || len(text) > maxLength
+	omitsPaths := slices.ContainsFunc(a.After.Allowed, func(allowed result.AllowedRequests) bool { return len(allowed.Paths) > most })
+	hidesChange := dependsOnAddress || len(text) > maxLength || omitsPaths
 	seemsUnchanged := permissionText(&a.Before, most) == permissionText(&a.After, most)
 	if affected != "" && (seemsUnchanged || hidesChange && len(affected) < len(text)) {
 		text = affected
@@ -237,6 +238,9 @@ func accessChangeText(a *result.AccessChange, most int) string {
 	}
 	switch a.Change {
 	case result.AccessLost:
+		if a.After.Access == result.AccessSome { // a port in the Host header avoids the rule
+			return "now only " + after + was
+		}
 		return "all access lost" + was
 	case result.AccessNarrowed:
 		return "now only " + after + was

@@ -12,34 +12,35 @@ import (
 // and placeholder backends (241.0.0.0/8).
 var inventedAddress = regexp.MustCompile(`\b(10\.(24[4-7]|97)|241\.\d+)\.\d+\.\d+(/\d+)?`)
 
-// withoutInventedAddresses hides the addresses of synthesized pods and Services, which mean nothing in the reader's cluster.
-// It keeps subnets, and the addresses that the change itself writes.
-func (v *diffView) withoutInventedAddresses(text string) string {
+// shownChange returns a change whose Envoy names and values have no address of a synthesized pod or Service.
+// Those mean nothing in the reader's cluster.
+func (v *diffView) shownChange(c *result.Change) *result.Change {
 	if v.Base.Mesh.Assumed+v.Head.Mesh.Assumed+v.Summary.AssumedSidecars == 0 {
-		return text
+		return c
 	}
-	return inventedAddress.ReplaceAllStringFunc(text, func(address string) string {
-		isSubnet := strings.Contains(address, "/") && !strings.HasSuffix(address, "/32")
-		writes := func(f result.FieldChange) bool { return strings.Contains(f.Before+" "+f.After, address) }
-		if isSubnet || slices.ContainsFunc(v.Inputs, func(in result.Input) bool { return slices.ContainsFunc(in.Fields, writes) }) {
-			return address
-		}
-		if strings.HasPrefix(address, "10.97.") {
-			return "SERVICE-IP"
-		}
-		return "POD-IP"
+	hide := func(value string) string { return inventedAddress.ReplaceAllStringFunc(value, v.shownAddress) }
+	shown := *c
+	shown.Resource = hide(c.Resource)
+	shown.To = hide(c.To)
+	if c.Part != nil {
+		shown.Part = new(hide(*c.Part))
+	}
+	shown.Content = mapped(c.Content, func(f result.FieldChange) result.FieldChange {
+		f.Path, f.Before, f.After = hide(f.Path), hide(f.Before), hide(f.After)
+		return f
 	})
+	return &shown
 }
 
-// hideInventedAddresses covers the parts of a finding that quote the analysis.
-func (f *changeFinding) hideInventedAddresses() {
-	hide := f.view.withoutInventedAddresses
-	f.text = hide(f.text)
-	f.causeTexts = mapped(f.causeTexts, hide)
-	for i := range f.details {
-		f.details[i].Text = hide(f.details[i].Text)
+// shownAddress keeps subnets, and the addresses that the change itself writes.
+func (v *diffView) shownAddress(address string) string {
+	isSubnet := strings.Contains(address, "/") && !strings.HasSuffix(address, "/32")
+	writes := func(f result.FieldChange) bool { return strings.Contains(f.Before+" "+f.After, address) }
+	switch {
+	case isSubnet, slices.ContainsFunc(v.Inputs, func(in result.Input) bool { return slices.ContainsFunc(in.Fields, writes) }):
+		return address
+	case strings.HasPrefix(address, "10.97."):
+		return "SERVICE-IP"
 	}
-	for i := range f.variants {
-		f.variants[i].text = hide(f.variants[i].text)
-	}
+	return "POD-IP"
 }

@@ -110,11 +110,13 @@ func mayStillBeSent(c *result.CallChange) bool {
 }
 
 // withGuessedNamespace says that a failure rests on a guess, unless a repair or the reason for its absence already covers that.
-func (v *diffView) withGuessedNamespace(step nextStep) nextStep {
+func (v *diffView) withGuessedNamespace(step nextStep, f *changeFinding) nextStep {
 	isGuess := func(c *result.CallChange) bool {
 		return c.HasGuessedNamespace && (c.Fate == result.CallFails || isUnreachable(c))
 	}
-	if v.Result == result.GateFailed && v.hostsOf(isGuess) > 0 && len(v.Repair)+len(v.RepairNotes) == 0 && step.remedy == "" {
+	restsOnGuess := v.Result == result.GateFailed && v.hostsOf(isGuess) > 0
+	isCovered := len(v.Repair) > 0 || slices.ContainsFunc(f.requests, func(c *result.CallChange) bool { return c.RepairNote != "" })
+	if restsOnGuess && !isCovered && step.remedy == "" {
 		step.text = joinSentences(step.text, guessedNamespaceStep)
 	}
 	return step

@@ -47,7 +47,8 @@ func (v *diffView) located(object result.Ref) result.Ref {
 			locations = append(locations, sources[position].String())
 		}
 	}
-	if locations = distinct(locations); len(locations) > 1 {
+	locations = distinct(locations)
+	if len(locations) > 1 {
 		source = result.Source{File: listText(locations, namedEnvironments)}
 	}
 	object.Source = source

@@ -15,15 +15,18 @@ import (
 const (
 	commentWords = 600
 	// findingWords leaves room for the environments and their sizes, so that those do not decide which findings are visible.
-	findingWords   = 440
-	paragraphWords = 90
+	findingWords  = 440
+	manifestWords = 90
 )
 
 // DiffMarkdown writes a comment for a pull request: what happens to requests, why, and what to edit.
 func DiffMarkdown(out io.Writer, d *result.Diff) error {
 	l := listFindings(d, false)
 	l.notes = slices.DeleteFunc(l.notes, func(f *changeFinding) bool { return f.kind == assumptionNote })
-	limits := commentLimits{problems: visibleFindings, repeats: visibleRepeats, notes: visibleNotes, rows: commentRows, words: paragraphWords}
+	limits := commentLimits{
+		problems: visibleFindings, repeats: visibleRepeats, notes: visibleNotes, rows: commentRows,
+		names: diffTargets, manifestWords: manifestWords,
+	}
 	for newComment(l, limits).findings(false).words() > findingWords && limits.showFewerFindings() {
 	}
 	for newComment(l, limits).complete().words() > commentWords && limits.showFewerRows() {
@@ -34,7 +37,9 @@ func DiffMarkdown(out io.Writer, d *result.Diff) error {
 // DiffMarkdownAll is like DiffMarkdown, but shows every finding, and adds the details of each environment.
 // It is never longer than GitHub allows.
 func DiffMarkdownAll(out io.Writer, d *result.Diff) error {
-	limits := commentLimits{problems: unlimited, repeats: unlimited, notes: unlimited, rows: commentRows, words: unlimited}
+	limits := commentLimits{
+		problems: unlimited, repeats: unlimited, notes: unlimited, rows: commentRows, names: diffTargets, manifestWords: unlimited,
+	}
 	c := newComment(listFindings(d, true), limits).complete()
 	var text strings.Builder
 	printDetails(textui.New(&text, commandWidth, false), d, DiffOptions{All: true})
@@ -50,8 +55,13 @@ func DiffMarkdownAll(out io.Writer, d *result.Diff) error {
 	return c.write(out, "diff")
 }
 
-// commentLimits say how many items of each kind a comment shows, and how many words of each paragraph.
-type commentLimits struct{ problems, repeats, notes, rows, words int }
+// commentLimits say how many items of each kind a comment shows. It omits only whole items, and never cuts a sentence.
+type commentLimits struct {
+	problems, repeats, notes, rows int
+	names                          int // in a list of hosts that no headline names
+	manifestWords                  int
+	omitsDetails                   bool // of the causes
+}
 
 // showFewerFindings returns false if nothing more can be omitted. Whatever it omits is counted.
 func (c *commentLimits) showFewerFindings() bool {
@@ -62,8 +72,15 @@ func (c *commentLimits) showFewerFindings() bool {
 		c.notes--
 	case c.problems > 1:
 		c.problems--
-	case c.words > paragraphWords/3:
-		c.words -= paragraphWords / 3
+	case !c.omitsDetails:
+		c.omitsDetails = true
+		c.manifestWords = 0
+	case c.notes > 0:
+		c.notes--
+	case c.names > namedClients:
+		c.names /= 2
+	case c.problems > 0: // a message of the analysis can have any length
+		c.problems--
 	default:
 		return false
 	}
@@ -113,14 +130,6 @@ func (c *comment) complete() *comment {
 	return c
 }
 
-// paragraph escapes a text, and shortens it if it is too long.
-func (c *comment) paragraph(text string) string {
-	if words := strings.Fields(text); len(words) > c.limits.words {
-		text = strings.Join(words[:c.limits.words], " ") + "…"
-	}
-	return escapeWords(text)
-}
-
 // escapeWords is like plain, but shortens only a very long word.
 func escapeWords(text string) string {
 	return strings.Join(mapped(strings.Split(text, " "), plain), " ")
@@ -134,19 +143,21 @@ func (c *comment) findings(namesEnvironments bool) *comment {
 		l.views = l.views[:1]
 	}
 	problems, omitted := l.visibleProblems(c.limits.problems, c.limits.repeats)
+	var earlier []*changeFinding
 	for _, block := range blocksOf(problems) {
 		for i, f := range block {
 			c.headline(l, f)
 			if outages := f.unnamedOutages(); len(outages) > 0 {
-				c.add("\n" + escapeWords(outagesText(outages)) + "\n")
+				c.add("\n" + escapeWords(outagesText(outages, c.limits.names)) + "\n")
 			}
 			c.cause(block, i)
-			c.accessRows(f)
+			c.accessRows(f, earlier)
+			earlier = append(earlier, f)
 		}
 		c.step(block[0].next)
 	}
 	if len(omitted) > 0 {
-		c.add("\n" + escapeWords(l.omittedProblemsText(omitted)) + "\n")
+		c.add("\n" + escapeWords(l.omittedProblemsText(omitted, c.limits.names)) + "\n")
 	}
 	c.repairs()
 	differing, unchanged := l.splitOutcomes()
@@ -174,7 +185,7 @@ func (c *comment) headline(l *findingList, f *changeFinding) {
 	if len(f.environments) == len(c.list.views) && !f.isNoDifference() {
 		label = f.label
 	}
-	c.add("\n**" + c.paragraph(joinSentences(label, text)) + "**\n")
+	c.add("\n**" + escapeWords(joinSentences(label, text)) + "**\n")
 }
 
 func (c *comment) cause(block findingBlock, i int) {
@@ -186,18 +197,28 @@ func (c *comment) cause(block findingBlock, i int) {
 		text = "The same as above."
 	}
 	c.explained = append(c.explained, block[i])
-	for _, note := range block[i].details {
+	if details := block[i].detailSentences(); len(details) > 0 && !c.limits.omitsDetails {
+		if text != "" {
+			details = slices.Insert(details, 0, endSentence(text))
+		}
+		text = joinSentences(details...)
+	}
+	if text != "" {
+		c.add("\n**" + label + "** " + escapeWords(text) + "\n")
+	}
+}
+
+func (f *changeFinding) detailSentences() (sentences []string) {
+	for _, note := range f.details {
 		if note.Label == afterLabel {
 			note.Text = "the result is " + note.Text
 		}
-		text = strings.TrimPrefix(endSentence(text)+" "+textui.Sentence(note.Text), ". ")
+		sentences = append(sentences, textui.Sentence(note.Text))
 	}
-	if f := block[i]; f.evidence.Text != "" && isObserved(f.requests[0]) { // a reader cannot find this client in the manifests
-		text = strings.TrimPrefix(endSentence(text)+" "+endSentence(f.evidence.Text), ". ")
+	if f.evidence.Text != "" && isObserved(f.requests[0]) { // a reader cannot find this client in the manifests
+		sentences = append(sentences, endSentence(f.evidence.Text))
 	}
-	if text != "" {
-		c.add("\n**" + label + "** " + c.paragraph(text) + "\n")
-	}
+	return sentences
 }
 
 func isObserved(c *result.CallChange) bool {
@@ -205,18 +226,18 @@ func isObserved(c *result.CallChange) bool {
 }
 
 // accessRows say who loses which requests, if the headline cannot.
-func (c *comment) accessRows(f *changeFinding) {
-	if !f.hasExamples {
+func (c *comment) accessRows(f *changeFinding, earlier []*changeFinding) {
+	if !f.hasExamples || c.limits.omitsDetails {
 		return
 	}
 	v := f.view
-	rows, rest := split(v.changedAccess(f.requests), namedClients)
+	rows, rest := split(v.changedAccess(f.withoutShownRows(earlier)), namedClients)
 	for i, row := range rows {
-		text := targetText(row.AccessTarget, true) + " from " + v.clientNames(v.callsOf(row)) + ": " + v.accessSummary(row, namedRequests)
+		text := targetText(row.AccessTarget, true) + " from " + v.rowClientNames(row) + ": " + v.accessSummary(row, namedRequests)
 		if i == len(rows)-1 && len(rest) > 0 {
 			text += " (and " + withCommas(len(rest)) + " more)"
 		}
-		c.add(listStart(i) + "- " + c.paragraph(text) + "\n")
+		c.add(listStart(i) + "- " + escapeWords(text) + "\n")
 	}
 }
 
@@ -230,10 +251,10 @@ func listStart(i int) string {
 
 func (c *comment) step(next nextStep) {
 	if next.why != "" {
-		c.add("\n**Why:** " + c.paragraph(next.why) + "\n")
+		c.add("\n**Why:** " + escapeWords(next.why) + "\n")
 	}
 	if next.text != "" {
-		c.add("\n**Next:** " + c.paragraph(next.text) + "\n")
+		c.add("\n**Next:** " + escapeWords(next.text) + "\n")
 	}
 	c.manifests(next.manifests)
 	if next.remedy != "" {
@@ -244,7 +265,7 @@ func (c *comment) step(next nextStep) {
 func (c *comment) manifests(yaml string) {
 	switch {
 	case yaml == "":
-	case len(strings.Fields(yaml)) > c.limits.words:
+	case len(strings.Fields(yaml)) > c.limits.manifestWords:
 		c.add("\nFor the manifests, use `--all`.\n")
 	default:
 		var block strings.Builder
@@ -270,7 +291,7 @@ func (c *comment) repairs() {
 	fixes, omitted := split(c.list.missingImports(), c.limits.problems)
 	for _, fix := range fixes {
 		for _, note := range fix.notes() {
-			c.add("\n" + c.paragraph(fix.title()+". "+note.Text) + "\n")
+			c.add("\n" + escapeWords(fix.title()+". "+note.Text) + "\n")
 			c.manifests(note.Code)
 		}
 	}
@@ -282,7 +303,7 @@ func (c *comment) repairs() {
 func (c *comment) notes(l *findingList) {
 	notes, omitted := split(l.notes, c.limits.notes)
 	for i, f := range notes {
-		text := c.paragraph(l.line(f))
+		text := escapeWords(l.line(f))
 		switch {
 		case f.label != "":
 			text = "**" + f.label + "** " + text
@@ -292,7 +313,7 @@ func (c *comment) notes(l *findingList) {
 		c.add(listStart(i) + "- " + text + "\n")
 	}
 	if len(omitted) > 0 {
-		c.add(listStart(len(notes)) + "- " + escapeWords(omittedNotesText(omitted)) + "\n")
+		c.add(listStart(len(notes)) + "- " + escapeWords(omittedNotesText(omitted, c.limits.names)) + "\n")
 	}
 }
 
@@ -309,15 +330,16 @@ func (c *comment) examples(problems []*changeFinding) {
 			notes = known[:1]
 		}
 		_, others := split(f.subjects, 1)
-		visible, _ := split(f.unnamedOutages(), diffTargets)
-		if others = slices.DeleteFunc(slices.Clone(others), sets.New(visible...).Has); len(others) > 0 {
-			notes = append(notes, textui.Note{Label: "also", Text: listText(others, diffTargets)})
+		visible, _ := split(f.unnamedOutages(), c.limits.names)
+		others = slices.DeleteFunc(slices.Clone(others), sets.New(visible...).Has)
+		if len(others) > 0 {
+			notes = append(notes, textui.Note{Label: "also", Text: listText(others, c.limits.names)})
 		}
-		switch request := f.view.withoutInventedAddresses(requestText(&first.Call)); {
+		switch request := requestText(&first.Call); {
 		case !f.view.showsAsAccess(first):
 			entries = append(entries, "- "+code(request)+"\n"+noteList(notes))
 		case len(f.view.changedAccess(f.requests)) > namedClients:
-			entries = append(entries, "- "+plain(listText(f.subjects, diffTargets))+"\n")
+			entries = append(entries, "- "+plain(listText(f.subjects, c.limits.names))+"\n")
 		}
 	}
 	c.unfold("Affected requests", distinct(entries))
@@ -346,7 +368,7 @@ func (c *comment) proxies() {
 		entries = append(entries, "In "+plain(detailed.Environment)+":\n\n")
 	}
 	for _, row := range rows {
-		entries = append(entries, "- "+c.paragraph(row)+"\n")
+		entries = append(entries, "- "+escapeWords(row)+"\n")
 	}
 	if detailed.needsRemedy() {
 		remedies, _ := split(detailed.growthAdvice(), max(1, c.limits.rows))
@@ -354,7 +376,7 @@ func (c *comment) proxies() {
 			if i == 0 {
 				entries = append(entries, "\n"+plain(growthHeading+l.in(detailed))+":\n\n")
 			}
-			entries = append(entries, "- "+c.paragraph(remedy)+"\n")
+			entries = append(entries, "- "+escapeWords(remedy)+"\n")
 		}
 	}
 	switch {

@@ -12,8 +12,6 @@ import (
 
 func TestCommentOmitsNoise(t *testing.T) {
 	d := &result.Diff{Result: result.GateIncomplete, Summary: result.DiffSummary{Proxies: 1}}
-	d.Head.Mesh.Assumed = 1
-	d.Warnings = []result.Warning{{Text: "10.244.0.7 is not in 10.244.1.0/24"}, {Text: "10.97.0.4_80 and 241.1.2.3"}}
 	d.Warnings = append(d.Warnings, result.Warning{Text: strings.Repeat("a", 300) + ". " + strings.Repeat("b", 300)})
 	for i := range 3 {
 		d.Findings.New = append(d.Findings.New, result.Finding{Message: "the label is missing"})
@@ -31,11 +29,48 @@ func TestCommentOmitsNoise(t *testing.T) {
 	findings, _, _ := strings.Cut(out.String(), "<details>")
 	for text, want := range map[string]int{
 		"Chart 0 is missing": 1, "Chart 2 is missing": 1, "Download it": 1, "addon": 0, "unchanged": 0,
-		"Skipped": 0, "the label is missing": 1, "10.97.0.4": 0, "241.1.2.3": 0, "…": 0, "10.244.0.7": 0, "10.244.1.0/24": 1,
+		"Skipped": 0, "the label is missing": 1, "…": 0,
 		"404 Not Found": 1, "wiki0": 1, "wiki2": 1, "INCOMPLETE: Chart 0 is missing": 1,
 	} {
 		if got := strings.Count(findings, text); got != want {
 			t.Errorf("%q appears %d times, want %d:\n%s", text, got, want, &out)
 		}
+	}
+}
+
+func TestCommentOmitsWholeItemsToStayShort(t *testing.T) {
+	for _, words := range []int{100, 300, 1000} {
+		d := &result.Diff{Result: result.GateIncomplete, Summary: result.DiffSummary{Proxies: 1}}
+		for i := range 6 {
+			text := fmt.Sprint("start", i, strings.Repeat(" word", words), " end")
+			d.Warnings = append(d.Warnings, result.Warning{Text: text})
+			d.Gaps = append(d.Gaps, effect.Problem("%s", text).Describe(result.Gap{Kind: result.Unmodelled, Blocks: result.BlocksAll}))
+		}
+		var out strings.Builder
+		if err := report.DiffMarkdown(&out, d); err != nil {
+			t.Fatal(err)
+		}
+		comment := out.String()
+		isCut := strings.Count(comment, "start") != strings.Count(comment, " end")
+		if length := len(strings.Fields(comment)); length > 600 || isCut || !strings.Contains(comment, "INCOMPLETE") {
+			t.Errorf("with messages of %d words, the comment has %d:\n%s", words, length, comment)
+		}
+	}
+}
+
+func TestCountedNoteHasOneEntry(t *testing.T) {
+	d := &result.Diff{Result: result.GatePassed, Summary: result.DiffSummary{Proxies: 1}}
+	for i := range 6 {
+		d.Warnings = append(d.Warnings, result.Warning{Text: fmt.Sprint("Warning ", i), Source: result.Source{File: "a.yaml"}})
+	}
+	for i := range 3 {
+		d.Warnings = append(d.Warnings, result.Warning{Text: "The last warning", Source: result.Source{File: fmt.Sprint(i, ".yaml")}})
+	}
+	var out strings.Builder
+	if err := report.DiffMarkdown(&out, d); err != nil {
+		t.Fatal(err)
+	}
+	if want := "2 more, listed by --all: warnings (a.yaml, 0.yaml and 2 more)."; !strings.Contains(out.String(), want) {
+		t.Errorf("want %q:\n%s", want, &out)
 	}
 }

@@ -48,8 +48,8 @@ const (
 	unknownResult
 )
 
-// changeFinding is one thing that a change does. A problem is merged and sorted on its data, and worded afterwards.
-// A note is one statement, whose files and figures are separate from its text.
+// changeFinding is one thing that a change does. It is merged and sorted on its data, never on its wording.
+// A note's text must follow from its topic and subjects. Its files and figures are separate from that text.
 type changeFinding struct {
 	kind     findingKind
 	label    string // of a headline
@@ -97,9 +97,6 @@ type wording struct {
 
 // variant is the part of a finding that can differ between environments, such as a size or a public host.
 type variant struct{ environment, text string }
-
-// part returns the view that has only the requests of a finding.
-func (f *changeFinding) part() *diffView { return f.view.only(f.requests) }
 
 // findingList has the findings of all environments. Text, Markdown and the page print it.
 type findingList struct {
@@ -201,7 +198,8 @@ func (f *changeFinding) sharesFault(other *changeFinding) bool {
 	}
 	isElsewhere := !slices.ContainsFunc(f.environments, func(name string) bool { return slices.Contains(other.environments, name) })
 	isSameEdit := func(x, y result.Ref) bool {
-		return withoutSource(x) == withoutSource(y) || x.Kind == y.Kind && x.Source == y.Source && x.Source.File != ""
+		isInSameFile := x.Source == y.Source && x.Source.File != ""
+		return withoutSource(x) == withoutSource(y) || x.Kind == y.Kind && isInSameFile
 	}
 	isSameBlocker := func(x, y result.Ref) bool { return x.Kind == y.Kind && (x.Name == y.Name || x.Source == y.Source) }
 	return isElsewhere && len(f.causes) > 0 &&

@@ -18,8 +18,7 @@ type findingKey struct {
 	requests string
 	objects  string // the causes and the blockers
 	next     nextStep
-	// statement and subjects identify a note.
-	statement, subjects string
+	subjects string // of a note
 }
 
 // mergeFindings merges the equal findings of all environments, and words the results.
@@ -35,7 +34,6 @@ func mergeFindings(all []*changeFinding) []*changeFinding {
 			if f.word != nil {
 				f.wording = f.word(f.view.citing(&citations{own: cited[f], merged: sources}))
 			}
-			f.hideInventedAddresses()
 			for i := range f.variants {
 				f.variants[i].environment = f.view.Environment
 			}
@@ -51,7 +49,6 @@ func mergeFindings(all []*changeFinding) []*changeFinding {
 func (f *changeFinding) key(c *citations) findingKey {
 	key := findingKey{kind: f.kind, label: f.label, severity: f.severity, topic: f.topic}
 	if f.word == nil {
-		key.statement = f.view.withoutInventedAddresses(f.text)
 		if f.kind != exposureNote && (f.kind != warningNote || f.label == "") { // their hosts and files can differ between environments
 			key.subjects = strings.Join(f.subjects, ",")
 		}
@@ -89,14 +86,17 @@ func (v *diffView) requestsKey(calls []*result.CallChange) string {
 		facts = append(facts, fmt.Sprint(withoutSource(in.Ref()), in.Change, in.Text, in.Fields))
 	}
 	for _, row := range v.changedAccess(calls) {
-		facts = append(facts, fmt.Sprint(row.AccessTarget, row.Before, row.After, v.clientNames(v.callsOf(row))))
+		facts = append(facts, fmt.Sprint(row.AccessTarget, row.Before, row.After, v.rowClientNames(row)))
 	}
 	for _, why := range calls[0].Why {
 		facts = append(facts, fmt.Sprint(why.Word, why.Field, cmp.Or(why.Summary, why.Text)))
 	}
 	slices.Sort(facts)
-	return v.withoutInventedAddresses(fmt.Sprint(slices.Compact(facts), calls[0].SecondFault))
+	return fmt.Sprint(slices.Compact(facts), calls[0].SecondFault)
 }
+
+// topicOf joins the data on which the text of a note depends.
+func topicOf(facts ...any) string { return fmt.Sprintln(facts...) }
 
 func withoutSource(object result.Ref) result.Ref {
 	object.Source = result.Source{}

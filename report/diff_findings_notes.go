@@ -65,14 +65,19 @@ func onlyDropsToken(row *result.AccessChange) bool {
 	return row.After.Access == result.AccessAll || permissionText(&anonymous, unlimited) == permissionText(&row.After, unlimited)
 }
 
-// sharedLimit describes what some newly allowed requests are limited to. It is empty unless that holds for every client and port.
-func (v *diffView) sharedLimit(calls []*result.CallChange) string {
+// accessLimit is what some newly allowed requests are limited to. It is zero unless one limit holds for every client and port.
+type accessLimit struct {
+	dropsToken bool
+	row        *result.AccessChange
+}
+
+func (v *diffView) sharedLimit(calls []*result.CallChange) accessLimit {
 	if slices.ContainsFunc(calls, func(c *result.CallChange) bool { return !v.showsAsAccess(c) }) {
-		return ""
+		return accessLimit{}
 	}
 	rows := slices.DeleteFunc(v.changedAccess(calls), func(row *result.AccessChange) bool { return row.Change != result.AccessGained })
 	if len(rows) == 0 {
-		return ""
+		return accessLimit{}
 	}
 	first := rows[0]
 	differs := func(row *result.AccessChange) bool {
@@ -80,33 +85,57 @@ func (v *diffView) sharedLimit(calls []*result.CallChange) string {
 	}
 	switch {
 	case !slices.ContainsFunc(rows, func(row *result.AccessChange) bool { return !onlyDropsToken(row) }):
-		return "now without a JWT"
+		return accessLimit{dropsToken: true}
 	case slices.ContainsFunc(rows, differs), first.After.Access == result.AccessAll && len(first.After.Perhaps) == 0:
+		return accessLimit{}
+	}
+	return accessLimit{row: first}
+}
+
+// accessTopic has what the summary of a row depends on. The row can be nil.
+func accessTopic(row *result.AccessChange) string {
+	if row == nil {
 		return ""
 	}
-	return v.accessSummary(first, namedClients)
+	return topicOf(row.Change, row.Before, row.After, row.Affected)
+}
+
+// gainingClients names the gateways if all requests pass one, because a gateway need not be reachable from outside the cluster.
+func (v *diffView) gainingClients(calls []*result.CallChange) string {
+	var gateways []string
+	for _, c := range calls {
+		if !isViaGateway(c) || c.From.Name == "" {
+			return v.clientNames(calls)
+		}
+		gateways = append(gateways, v.clients[c.ClientGroup].Clients...)
+	}
+	gateways = distinct(gateways)
+	if len(gateways) == 0 { // a report of an earlier release
+		return v.clientNames(calls)
+	}
+	return "the clients of " + verb(len(gateways), "gateway ", "gateways ") + listText(gateways, namedClients)
 }
 
 // accessNotes has one line for all hosts that are opened to the same clients in the same way.
 func (v *diffView) accessNotes() (notes []*changeFinding) {
 	gain := func(calls []*result.CallChange) string {
-		text := " is opened to " + v.clientNames(calls)
-		if limit := v.sharedLimit(calls); limit != "" {
-			text += ", " + limit
-		}
-		if calls[0].LostProtection != "" {
-			text += ": " + calls[0].LostProtection
-		}
-		return text
+		limit := v.sharedLimit(calls)
+		return topicOf(v.gainingClients(calls), limit.dropsToken, accessTopic(limit.row), calls[0].LostProtection)
 	}
 	sameRisk := func(c *result.CallChange) [2]string { return [2]string{hostOfCall(c), c.LostProtection} }
 	for _, hosts := range groupBy(groupBy(v.worstFirst((*result.CallChange).Admitted), sameRisk), gain) {
 		calls := slices.Concat(hosts...)
-		names := v.targetsOf(calls)
-		notes = append(notes, &changeFinding{
-			kind: accessNote, isAlert: true, subjects: names, places: v.shortEdits(calls),
-			text: "Access to " + listText(names, diffTargets) + gain(hosts[0]),
-		})
+		note := &changeFinding{kind: accessNote, topic: gain(hosts[0]), isAlert: true, subjects: v.targetsOf(calls), places: v.shortEdits(calls)}
+		note.text = "Access to " + listText(note.subjects, diffTargets) + " is opened to " + v.gainingClients(hosts[0])
+		if limit := v.sharedLimit(hosts[0]); limit.dropsToken {
+			note.text += ", now without a JWT"
+		} else if limit.row != nil {
+			note.text += ", " + v.accessSummary(limit.row, namedClients)
+		}
+		if risk := calls[0].LostProtection; risk != "" {
+			note.text += ": " + risk
+		}
+		notes = append(notes, note)
 	}
 	return notes
 }
@@ -118,12 +147,12 @@ func (v *diffView) warningNotes() (notes []*changeFinding) {
 	}
 	showsLoss := v.hostsOf(hasFate(result.CallFails))+v.hostsOf(hasFate(result.CallPassedOn)) > 0
 	for _, w := range withoutUnchangedInputs(v.Diff).Warnings {
-		note := &changeFinding{kind: warningNote, label: plainWarningLabel, text: w.Text, places: []string{w.Source.String()}}
+		note := &changeFinding{kind: warningNote, label: plainWarningLabel, topic: w.Text, text: w.Text, places: []string{w.Source.String()}}
 		switch {
 		case w.Redundant && showsLoss, w.Code == result.WarnFirstOutsideRoute && v.namesDoubtfulGateway(w.Source):
 			continue
 		case w.Code == result.WarnFirstOutsideRoute && w.At != "":
-			note = &changeFinding{kind: exposureNote, text: w.Message.Problem + ", at ", variants: []variant{{text: w.At}}}
+			note = &changeFinding{kind: exposureNote, topic: w.Message.Problem, text: w.Message.Problem + ", at ", variants: []variant{{text: w.At}}}
 			note.places = []string{w.Source.File}
 			note.subjects = []string{w.At}
 		case w.Code == result.WarnInTrial:
@@ -159,40 +188,44 @@ const partialText = "only one namespace was read. Resources in other namespaces 
 
 // alertNotes has the other effects that give a passing check the label WARNING.
 func (v *diffView) alertNotes(problems []*changeFinding) (notes []*changeFinding) {
-	add := func(text string, calls []*result.CallChange) {
-		note := &changeFinding{kind: warningNote, isAlert: true, text: upperFirst(text), places: v.editedFiles(calls)}
+	add := func(topic, text string, calls []*result.CallChange) {
+		note := &changeFinding{kind: warningNote, topic: topic, isAlert: true, text: upperFirst(text), places: v.editedFiles(calls)}
 		note.subjects = v.targetsOf(calls)
 		notes = append(notes, note)
 	}
 	stated := sets.New(slices.Concat(mapped(problems, func(f *changeFinding) []*result.CallChange { return f.requests })...)...)
 	isUnstated := func(c *result.CallChange) bool { return c.Fate == result.CallPassedOn && !stated.Has(c) }
 	if calls := v.worstFirst(isUnstated); len(calls) > 0 {
-		add(v.passthroughText(calls)+", without mesh routing and mTLS", calls)
+		topic := topicOf("passthrough", v.passthroughClients(calls))
+		add(topic, v.passthroughText(calls)+", without mesh routing and mTLS", calls)
 	}
 	if text := v.withoutProxyText(); text != "" && !slices.ContainsFunc(problems, func(f *changeFinding) bool { return f.statesLostProxies }) {
-		add(text, nil)
+		add(topicOf("without proxy", v.Unaccepted().Summary.WithoutProxy, v.workloadsWithoutProxy()), text, nil)
 	}
 	if hosts := v.bypasses(); len(hosts) > 0 {
-		add("requests to "+namedHostsText(hosts)+" will bypass the egress gateway", slices.Concat(hosts...))
+		add("bypass", "requests to "+namedHostsText(hosts)+" will bypass the egress gateway", slices.Concat(hosts...))
 	}
 	if changesSourceRanges(v.Diff) {
-		add(sourceRangesText, nil)
+		add("source ranges", sourceRangesText, nil)
 	}
 	if v.Order.Unsafe != "" && !v.matchesCondition("unsafe-order") {
-		add(unsafeOrderText+": "+strings.TrimSuffix(v.Order.Unsafe, "."), nil)
+		add(topicOf("order", v.Order.Unsafe), unsafeOrderText+": "+strings.TrimSuffix(v.Order.Unsafe, "."), nil)
 	}
 	if len(v.UncheckedFiles) > 0 && len(problems) == 0 { // a warning names the files too
-		add(uncheckedFilesText(v.UncheckedFiles), nil)
+		add(topicOf("unchecked", v.UncheckedFiles), uncheckedFilesText(v.UncheckedFiles), nil)
 	}
 	return notes
 }
 
-func (v *diffView) passthroughText(calls []*result.CallChange) string {
-	clients := v.clientNames(calls)
+func (v *diffView) passthroughClients(calls []*result.CallChange) string {
 	if known := knownClientNames(calls); len(known) > 0 {
-		clients = listText(known, namedClients)
+		return listText(known, namedClients)
 	}
-	return "requests to " + namedHostsText(groupBy(calls, hostOfCall)) + " will become passthrough traffic from " + clients
+	return v.clientNames(calls)
+}
+
+func (v *diffView) passthroughText(calls []*result.CallChange) string {
+	return "requests to " + namedHostsText(groupBy(calls, hostOfCall)) + " will become passthrough traffic from " + v.passthroughClients(calls)
 }
 
 // withoutProxyText is empty unless workloads lose their proxies, and that is not accepted.
@@ -201,7 +234,14 @@ func (v *diffView) withoutProxyText() string {
 	if open.Summary.WithoutProxy == 0 {
 		return ""
 	}
-	var names []string
+	text := count(open.Summary.WithoutProxy, "workload", "workloads") + " will run without a proxy"
+	if names := v.workloadsWithoutProxy(); len(names) > 0 {
+		text += ": " + listText(names, diffWorkloads)
+	}
+	return text
+}
+
+func (v *diffView) workloadsWithoutProxy() (names []string) {
 	for i := range v.Gone {
 		if gone := &v.Gone[i]; gone.WithoutProxy > 0 && gone.Accepted == nil {
 			names = append(names, gone.WorkloadName())
@@ -212,8 +252,7 @@ func (v *diffView) withoutProxyText() string {
 			names = append(names, w.Name)
 		}
 	}
-	text := count(open.Summary.WithoutProxy, "workload", "workloads") + " will run without a proxy"
-	return strings.TrimSuffix(text+": "+listText(distinct(names), diffWorkloads), ": ")
+	return distinct(names)
 }
 
 // rolloutNotes consist of figures, so each has only a variant.
@@ -235,11 +274,11 @@ func (v *diffView) rolloutNotes(problems []*changeFinding) (notes []*changeFindi
 	for _, m := range v.RevisionMoves {
 		if differences := moveDifferences(&m); len(differences) > 0 {
 			text := "Revision " + m.To + " differs from " + m.From + " in " + listText(differences, namedRequests)
-			notes = append(notes, &changeFinding{kind: rolloutNote, text: text})
+			notes = append(notes, &changeFinding{kind: rolloutNote, topic: topicOf(m.From, m.To, differences), text: text})
 		}
 	}
-	for _, text := range v.injectionTexts() {
-		notes = append(notes, &changeFinding{kind: editNote, text: text})
+	for _, namespace := range v.relabeledNamespaces() {
+		notes = append(notes, &changeFinding{kind: editNote, topic: topicOf("injection", namespace), text: injectionText(namespace)})
 	}
 	return notes
 }
@@ -253,7 +292,7 @@ func (v *diffView) lintNotes(problems []*changeFinding) (notes []*changeFinding)
 		}
 		notes = append(notes, &changeFinding{
 			kind: lintNote, isAlert: predictsFailure(*lint) && !v.statesFailure(), text: upperFirst(newFindingText(lint, 0)),
-			places: []string{lint.Object.Source.String()}, subjects: []string{lint.Rule},
+			topic: topicOf(withoutSource(lint.Object), lint.Message), places: []string{lint.Object.Source.String()}, subjects: []string{lint.Rule},
 		})
 	}
 	return matchingFirst(notes, func(f *changeFinding) bool { return f.isAlert })
@@ -285,7 +324,7 @@ func (v *diffView) acceptedNotes() (notes []*changeFinding) {
 			results = slices.Insert(results, 0, "requests to "+listText(v.targetsOf(calls), diffTargets)+resultText(calls))
 		}
 		notes = append(notes, &changeFinding{
-			kind: acceptedNote, text: "Accepted. Reason: " + accepted.title() + ". It covers: ",
+			kind: acceptedNote, topic: accepted.title(), text: "Accepted. Reason: " + accepted.title() + ". It covers: ",
 			variants: []variant{{text: strings.TrimSuffix(listText(results, namedClients), ".")}},
 		})
 	}
@@ -302,7 +341,7 @@ func (v *diffView) unknownNotes(problems []*changeFinding) (notes []*changeFindi
 		case hasMessage(r):
 			gaps = append(gaps, asGap(r))
 		default:
-			note := &changeFinding{kind: warningNote, text: upperFirst(v.unknownText(r))}
+			note := &changeFinding{kind: warningNote, topic: v.unknownTopic(r), text: upperFirst(v.unknownText(r))}
 			if r.Kind == result.ReasonUnknownEffect {
 				note.places = v.only(nil).inputTexts(v.unknown())
 			}
@@ -311,7 +350,8 @@ func (v *diffView) unknownNotes(problems []*changeFinding) (notes []*changeFindi
 	}
 	for _, g := range livecluster.MergeForbidden(gaps) {
 		notes = append(notes, &changeFinding{
-			kind: warningNote, label: notAnalyzedHeading + ":", text: onSide(g.Side) + g.Text, places: []string{locationOf(g.Object)},
+			kind: warningNote, label: notAnalyzedHeading + ":", topic: topicOf(g.Side, g.Text),
+			text: onSide(g.Side) + g.Text, places: []string{locationOf(g.Object)},
 		})
 	}
 	return notes
@@ -321,6 +361,9 @@ func (v *diffView) unknownNotes(problems []*changeFinding) (notes []*changeFindi
 func (v *diffView) limitationNotes() (notes []*changeFinding) {
 	gaps, _ := v.concerns()
 	for _, g := range livecluster.MergeForbidden(gaps) {
+		if slices.ContainsFunc(gaps, func(other result.Gap) bool { return supersedes(other, g) }) {
+			continue
+		}
 		isAboutSizes := g.Code == effect.UnknownPushCode || g.Beside && g.Code == "" && len(g.Proxies) > 0 // as for a certificate
 		kind := limitationNote
 		if g.Kind == result.Assumed {
@@ -328,11 +371,18 @@ func (v *diffView) limitationNotes() (notes []*changeFinding) {
 		}
 		if !isAboutSizes && g.Misnamed == nil {
 			notes = append(notes, &changeFinding{
-				kind: kind, label: upperFirst(gapLabels[g.Kind]), text: g.Text, places: []string{locationOf(g.Object)},
+				kind: kind, label: upperFirst(gapLabels[g.Kind]), topic: g.Text, text: g.Text, places: []string{locationOf(g.Object)},
 			})
 		}
 	}
 	return notes
+}
+
+// supersedes reports whether two gaps are the head's and the base's version of one problem with a resource.
+func supersedes(head, base result.Gap) bool {
+	isSameResource := resourceName(base.Object) != "" && withoutSource(head.Object) == withoutSource(base.Object)
+	isSameProblem := isSameResource && head.Kind == base.Kind && head.Code == base.Code
+	return isSameProblem && head.Side != "base" && base.Side == "base"
 }
 
 // isRestatement reports whether a limitation only says that an input was not analyzed, and a reason or warning already says so.

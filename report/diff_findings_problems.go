@@ -98,9 +98,9 @@ func (v *diffView) completeStep(step nextStep, f *changeFinding, isFirst bool) n
 		step.exitCodeHint = v.stepFor(cmp.Or(v.reasonsWith(isDeciding)...)).exitCodeHint
 	}
 	if isFirst {
-		step = v.withGuessedNamespace(v.withSaveAgain(step))
+		step = v.withGuessedNamespace(v.withSaveAgain(step), f)
 	}
-	step = v.withRepair(step, f, isFirst)
+	step = v.withRepair(step, f)
 	step.text = effect.WithInputAdvice(step.text, v.InputSelection)
 	return step
 }
@@ -257,7 +257,8 @@ func (v *diffView) lossProblems() (list []*changeFinding) {
 
 func (v *diffView) lostProxiesProblem(text string) *changeFinding {
 	f := &changeFinding{
-		label: failedLabel, severity: matchedCondition, decides: true, topic: text, causes: v.sharedCauseRefs(), statesLostProxies: true,
+		label: failedLabel, severity: matchedCondition, decides: true, causes: v.sharedCauseRefs(), statesLostProxies: true,
+		topic: topicOf(v.Unaccepted().Summary.WithoutProxy, v.workloadsWithoutProxy()),
 	}
 	var ids []string
 	for _, gone := range v.Gone {
@@ -265,7 +266,8 @@ func (v *diffView) lostProxiesProblem(text string) *changeFinding {
 			ids = append(ids, gone.Inputs...)
 		}
 	}
-	if ids = distinct(ids); len(ids) > 0 {
+	ids = distinct(ids)
+	if len(ids) > 0 {
 		f.causes = refsOf(v.inputsByID(ids))
 	}
 	f.word = func(v *diffView) wording {

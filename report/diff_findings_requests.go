@@ -79,7 +79,8 @@ func lacksClients(calls []*result.CallChange) bool {
 
 // isInUse reports a request that has a known client, or that comes from outside the cluster.
 func (v *diffView) isInUse(c *result.CallChange) bool {
-	return mayStillBeSent(c) || v.usesLoadBalancer(c) || isUnreachable(c) && c.Declaration.Kind == result.NewDependency
+	isNewDependency := isUnreachable(c) && c.Declaration.Kind == result.NewDependency
+	return mayStillBeSent(c) || v.usesLoadBalancer(c) || isNewDependency
 }
 
 // usesLoadBalancer reports an external request that passes no gateway.
@@ -135,11 +136,12 @@ func (v *diffView) requestProblem(label string, calls []*result.CallChange) *cha
 	}
 	rows := v.changedAccess(calls)
 	isSimpleLoss := len(rows) == 0 || len(rows) == 1 && rows[0].Change == result.AccessLost
-	needsMoreThanPath := len(rows) == 0 && (len(first.Call.Headers) > 0 || first.Call.Client != "" || first.SeenRequest)
+	hasDetails := len(first.Call.Headers) > 0 || first.Call.Client != "" || first.SeenRequest
 	isSingleRoute := isUnreachable(first) && len(calls) == 1 && first.Declaration.Kind != result.NewDependency
-	namesPath := strings.Contains(f.subjects[0], "/") && (first.Fate == result.CallFails || isSingleRoute)
-	hidesPath := len(rows) == 0 && !isPlainRequest(first) && !namesPath
-	f.hasExamples = len(f.subjects) > 1 || !isSimpleLoss || needsMoreThanPath || hidesPath
+	namesPath := v.partsOf(groupBy(calls, hostOfCall)[0])[0].path != "" && (first.Fate == result.CallFails || isSingleRoute)
+	hidesRequest := hasDetails || !isPlainRequest(first) && !namesPath
+	needsExample := len(rows) == 0 && hidesRequest
+	f.hasExamples = len(f.subjects) > 1 || !isSimpleLoss || needsExample
 	return f
 }
 
@@ -236,7 +238,8 @@ func (v *diffView) decidingNotes(c *result.CallChange) (notes []textui.Note) {
 		if i := slices.IndexFunc(c.Why, isRootCause); i > 0 {
 			notes = append(notes, textui.Note{Label: detailLabel, Text: v.causeText(c.Why[i])})
 		}
-		notes = append(notes, v.otherRootCauses(&item{v.ranked})...)
+		isOnlyExample := func(other *result.CallChange) bool { return other != c && v.isInUse(c) && !v.isInUse(other) }
+		notes = append(notes, v.otherRootCauses(&item{slices.DeleteFunc(slices.Clone(v.ranked), isOnlyExample)})...)
 	}
 	if text := v.lintExplanation(c); text != "" {
 		notes = slices.Insert(notes, 0, textui.Note{Label: detailLabel, Text: text})

@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -17,29 +18,45 @@ func (v *diffView) reroutingNotes() (notes []*changeFinding) {
 		changesService := c.Rerouted() && !bypassesGateway(c)
 		return !c.Admitted() && (changesService || isReweighted(c) && !v.isBlockedByRequests())
 	}
-	sameMove := func(c *result.CallChange) string {
-		if c.Rerouted() && isAnsweredByProxy(&c.After) {
-			return " will get a different response: " + c.After.Text + ", instead of " + c.Before.Text
-		}
-		if c.Rerouted() {
-			return " will go to a different service: " + destinationsText(&c.After, "") + ", instead of " + destinationsText(&c.Before, "")
-		}
-		service := hostOfCall(c)
-		if services := distinct(mapped(c.After.AnsweredBy, func(a result.Answer) string { return a.Service })); len(services) == 1 {
-			service = services[0]
-		}
-		return ": " + destinationsText(&c.After, service) + ", instead of " + destinationsText(&c.Before, service)
-	}
-	for _, calls := range groupBy(v.worstFirst(moves), sameMove) {
-		note := &changeFinding{kind: reroutingNote, subjects: v.targetsOf(calls), places: v.editedFiles(calls)}
-		note.text = "The traffic split changes for " + listText(note.subjects, namedClients) + sameMove(calls[0])
-		if calls[0].Rerouted() {
-			note.text = "Requests to " + listText(note.subjects, namedClients) + sameMove(calls[0])
-			note.isAlert = !v.endangersRequests()
-		}
+	for _, calls := range groupBy(v.worstFirst(moves), moveOf) {
+		m := moveOf(calls[0])
+		note := &changeFinding{kind: reroutingNote, topic: topicOf(m), subjects: v.targetsOf(calls), places: v.editedFiles(calls)}
+		note.text = m.text(listText(note.subjects, namedClients))
+		note.isAlert = m.isRerouted && !v.endangersRequests()
 		notes = append(notes, note)
 	}
 	return matchingFirst(notes, func(f *changeFinding) bool { return f.isAlert })
+}
+
+// requestMove has the destinations of a request that goes to another service, gets a proxy's response, or has other weights.
+type requestMove struct {
+	isRerouted, isAnsweredByProxy bool
+	before, after                 string
+}
+
+func moveOf(c *result.CallChange) requestMove {
+	if c.Rerouted() && isAnsweredByProxy(&c.After) {
+		return requestMove{isRerouted: true, isAnsweredByProxy: true, before: c.Before.Text, after: c.After.Text}
+	}
+	if c.Rerouted() {
+		return requestMove{isRerouted: true, before: destinationsText(&c.Before, ""), after: destinationsText(&c.After, "")}
+	}
+	service := hostOfCall(c)
+	if services := distinct(mapped(c.After.AnsweredBy, func(a result.Answer) string { return a.Service })); len(services) == 1 {
+		service = services[0]
+	}
+	return requestMove{before: destinationsText(&c.Before, service), after: destinationsText(&c.After, service)}
+}
+
+func (m requestMove) text(targets string) string {
+	change := ": " + m.after + ", instead of " + m.before
+	switch {
+	case m.isAnsweredByProxy:
+		return "Requests to " + targets + " will get a different response" + change
+	case m.isRerouted:
+		return "Requests to " + targets + " will go to a different service" + change
+	}
+	return "The traffic split changes for " + targets + change
 }
 
 // isAnsweredByProxy reports a redirect or a direct response.
@@ -80,22 +97,35 @@ func (v *diffView) newRouteNotes() (notes []*changeFinding) {
 	for _, m := range v.misnamedGateways() {
 		stated = append(stated, v.callsThrough(m)...)
 	}
-	isStated := sets.New(mapped(stated, hostOfCall)...).Insert("*")
+	isStated := sets.New(mapped(stated, hostOfCall)...)
 	for _, w := range v.Warnings {
 		for address := range strings.FieldsSeq(strings.ReplaceAll(w.At, ",", " ")) {
 			host, _, _ := strings.Cut(address, "/")
 			isStated.Insert(host)
 		}
 	}
+	assumed := sets.New[string]()
+	for _, c := range v.worstFirst(func(c *result.CallChange) bool { return c.ToAssumedService }) {
+		assumed.Insert(mapped(c.After.AnsweredBy, func(a result.Answer) string { return a.Service })...)
+	}
 	isNew := func(c *result.CallChange) bool {
 		gainsRoute := c.Fate == result.CallElsewhere && !c.Rerouted() && !isReweighted(c)
-		return (c.Fate == result.CallWorks || gainsRoute) && !isStated.Has(hostOfCall(c))
+		gainsOnlyPlaceholder := !hasNamedBackends(&c.After) && assumed.Has(hostOfCall(c)) // a client without a proxy uses no route
+		recoversAtGateway := isViaGateway(c) && c.Before.Status == http.StatusServiceUnavailable
+		isUnlisted := hostOfCall(c) == "*" && !recoversAtGateway
+		isWorthStating := !isStated.Has(hostOfCall(c)) && !gainsOnlyPlaceholder && !isUnlisted
+		return (c.Fate == result.CallWorks || gainsRoute) && isWorthStating
 	}
 	for _, alike := range groupBy(v.worstFirst(isNew), newOutcomeOf) {
 		for _, calls := range v.bySameClients(alike) {
-			text := newOutcomeOf(calls[0]).opening(v.clientNames(calls))
-			targets := listText(v.targetsOf(calls), diffWorkloads)
-			notes = append(notes, &changeFinding{kind: newRouteNote, text: text, variants: []variant{{text: targets}}})
+			outcome, clients := newOutcomeOf(calls[0]), v.clientNames(calls)
+			if outcome == nowRoutedToAssumed {
+				clients = ""
+			}
+			notes = append(notes, &changeFinding{
+				kind: newRouteNote, topic: topicOf(outcome, clients),
+				text: outcome.opening(clients), variants: []variant{{text: listText(v.targetsOf(calls), diffWorkloads)}},
+			})
 		}
 	}
 	return notes
@@ -154,27 +184,30 @@ var fieldNames = map[string]string{"timeout": "The timeout changes", "retries.at
 
 // editNotes has one line for each edit of a timeout, retry or rewrite, however many resources have it.
 func (v *diffView) editNotes() (notes []*changeFinding) {
+	type fieldEdit struct{ kind, field, before, after string }
 	type edit struct {
-		text  string
+		fieldEdit
 		input *result.Input
 	}
 	var edits []edit
-	for _, kind := range reviewedFields {
-		for in, f := range v.editsOf(kind) {
+	for _, reviewed := range reviewedFields {
+		for in, f := range v.editsOf(reviewed) {
 			field := strings.TrimPrefix(f.Path[strings.LastIndexByte(f.Path, ']')+1:], ".")
-			subject := cmp.Or(fieldNames[field], "The field "+field+" changes")
-			edits = append(edits, edit{subject + " from " + valueText(f.Before) + " to " + valueText(f.After) + " in ", in})
+			kind, _, _ := strings.Cut(in.Ref().Kind, ".")
+			edits = append(edits, edit{fieldEdit{kind, field, valueText(f.Before), valueText(f.After)}, in})
 		}
 	}
-	for _, alike := range groupBy(edits, func(e edit) string { return e.text + e.input.Ref().Kind }) {
+	for _, alike := range groupBy(edits, func(e edit) fieldEdit { return e.fieldEdit }) {
+		first := alike[0].fieldEdit
 		names := distinct(mapped(alike, func(e edit) string { return refName(e.input.Ref()) }))
-		kind, _, _ := strings.Cut(alike[0].input.Ref().Kind, ".")
 		where := names[0]
 		if len(names) > 1 {
-			where = withCommas(len(names)) + " " + plural(kind)
+			where = withCommas(len(names)) + " " + plural(first.kind)
 		}
+		subject := cmp.Or(fieldNames[first.field], "The field "+first.field+" changes")
 		notes = append(notes, &changeFinding{
-			kind: editNote, text: alike[0].text, topic: kind, variants: []variant{{text: where}},
+			kind: editNote, topic: topicOf(first),
+			text: subject + " from " + first.before + " to " + first.after + " in ", variants: []variant{{text: where}},
 			places: distinct(mapped(alike, func(e edit) string { return e.input.Ref().Source.File })),
 		})
 	}
@@ -187,14 +220,17 @@ func (v *diffView) orderNotes() []*changeFinding {
 		return nil
 	}
 	first := v.Order.Hazards[0]
-	text := "To avoid a short outage, " + stepText(v.inputs[first.First]) + " before you " + stepText(v.inputs[first.Then])
+	steps := [2]string{stepText(v.inputs[first.First]), stepText(v.inputs[first.Then])}
+	topic := topicOf("order", steps, len(v.Order.Hazards))
+	text := "To avoid a short outage, " + steps[0] + " before you " + steps[1]
 	switch rest := len(v.Order.Hazards) - 1; {
 	case len(v.Order.Steps) == 0:
+		topic = "no order"
 		text = "No safe order was found for applying the change, so it can cause a short outage. For the constraints, use --all"
 	case rest > 0:
 		text += ". For " + count(rest, "more constraint", "more constraints") + " and the complete order, use --all"
 	}
-	return []*changeFinding{{kind: editNote, text: text}}
+	return []*changeFinding{{kind: editNote, topic: topic, text: text}}
 }
 
 // unusedNotes has the requests whose outcome would be worse if any client sent them. For a policy, it says which requests those are.
@@ -202,18 +238,18 @@ func (v *diffView) unusedNotes() (notes []*changeFinding) {
 	calls := v.worstFirst(func(c *result.CallChange) bool {
 		return c.Fate == result.CallUncalled && hostOfCall(c) != "*" && !bypassesGateway(c)
 	})
-	restriction := func(row *result.AccessChange) string {
-		return " is restricted for " + v.clientNames(v.callsOf(row)) + ", but no client is known to send the blocked requests (" +
-			v.accessSummary(row, namedClients) + ")"
-	}
+	restriction := func(row *result.AccessChange) string { return topicOf(v.rowClientNames(row), accessTopic(row)) }
 	for _, rows := range groupBy(v.changedAccess(calls), restriction) {
 		hosts := distinct(mapped(rows, func(row *result.AccessChange) string { return targetText(row.AccessTarget, true) }))
-		notes = append(notes, &changeFinding{kind: unusedNote, text: "Access to " + listText(hosts, diffWorkloads) + restriction(rows[0])})
+		text := "Access to " + listText(hosts, diffWorkloads) + " is restricted for " + v.rowClientNames(rows[0]) +
+			", but no client is known to send the blocked requests (" + v.accessSummary(rows[0], namedClients) + ")"
+		notes = append(notes, &changeFinding{kind: unusedNote, topic: restriction(rows[0]), subjects: hosts, text: text})
 	}
 	for _, others := range groupBy(slices.DeleteFunc(calls, v.showsAsAccess), unusedOutcomeText) {
-		text := "Some requests would now " + unusedOutcomeText(others[0]) + ", but no client is known to send them: "
+		outcome := unusedOutcomeText(others[0])
+		text := "Some requests would now " + outcome + ", but no client is known to send them: "
 		targets := listText(v.targetsOf(others), diffWorkloads)
-		notes = append(notes, &changeFinding{kind: unusedNote, text: text, variants: []variant{{text: targets}}})
+		notes = append(notes, &changeFinding{kind: unusedNote, topic: outcome, text: text, variants: []variant{{text: targets}}})
 	}
 	return notes
 }

@@ -45,8 +45,24 @@ func (l *findingList) sizeSummary() string {
 			text = withCommas(changed) + " of " + count(s.Proxies, "proxy", "proxies") + " " + verb(changed, "changes", "change")
 		}
 		verbIsStated = changed > 0
-		return text + l.in(v) + " (" + v.sizeChangeText() + ")"
+		size := v.sizeChangeText()
+		if changed > 0 && s.Added+s.Removed > 0 {
+			size += ", including " + oneSidedCounts(s)
+		}
+		return text + l.in(v) + " (" + size + ")"
 	}))
+}
+
+// oneSidedCounts names the proxies that a total includes, although they have no figure per proxy.
+func oneSidedCounts(s result.DiffSummary) string {
+	var texts []string
+	if s.Added > 0 {
+		texts = append(texts, count(s.Added, "added proxy", "added proxies"))
+	}
+	if s.Removed > 0 {
+		texts = append(texts, count(s.Removed, "removed proxy", "removed proxies"))
+	}
+	return strings.Join(texts, " and ")
 }
 
 // sizeChangeText is the shortest form of sizeHeading.
@@ -150,17 +166,17 @@ func (v *diffView) rowSubjects(r proxyRow) string {
 		case c.Service != "":
 			hosts = append(hosts, withoutClusterDomain(c.Service))
 		case c.Type == "lds":
-			others = append(others, part+"listener "+c.Resource)
+			others = append(others, part+"listener "+v.shownChange(c).Resource)
 		case c.Type == "rds" && c.Part != nil:
-			hosts = append(hosts, *c.Part)
+			hosts = append(hosts, *v.shownChange(c).Part)
 		default:
-			others = append(others, resourceText(*c))
+			others = append(others, v.resourceText(*c))
 		}
 	}
 	if len(hosts) == 0 {
 		hosts = others
 	}
-	return v.withoutInventedAddresses(listText(distinct(hosts), namedHosts))
+	return listText(distinct(hosts), namedHosts)
 }
 
 var filterField = regexp.MustCompile(`filters\[\d+\]$`)

@@ -38,6 +38,7 @@ func (v *diffView) messageProblems(first result.DiffReason) (list []*changeFindi
 			messages = append(messages, messageReason{r, g})
 		}
 	}
+	messages = withoutConsequences(messages)
 	var doubtful []*result.CallChange // the effect of unread input
 	if !hasProvenFailure(v.Unaccepted()) {
 		doubtful = v.worstFirst(hasFate(result.CallFails))
@@ -50,6 +51,19 @@ func (v *diffView) messageProblems(first result.DiffReason) (list []*changeFindi
 		doubtful = nil
 	}
 	return list
+}
+
+// withoutConsequences omits the other messages about a source that fails to build, because correcting its error removes them.
+// It also omits the base's error in a resource that is still invalid.
+func withoutConsequences(messages []messageReason) []messageReason {
+	return slices.DeleteFunc(slices.Clone(messages), func(m messageReason) bool {
+		mayFollow := m.gap.Kind != result.Unread && resourceName(m.gap.Object) != ""
+		return slices.ContainsFunc(messages, func(other messageReason) bool {
+			failsToBuild := other.gap.Kind == result.Unread && !effect.IsFailedDownload(other.gap)
+			isCause := mayFollow && failsToBuild && other.gap.Object == m.gap.Object
+			return isCause || supersedes(other.gap, m.gap)
+		})
+	})
 }
 
 // messageProblem describes equal messages, and the requests that might fail because of them.
@@ -65,7 +79,8 @@ func (v *diffView) messageProblem(alike []messageReason, doubtful []*result.Call
 		causes: distinct(mapped(alike, func(m messageReason) result.Ref { return m.gap.Object })),
 	}
 	in := v.sharedCause()
-	citesEdit := in != nil && len(alike) == 1 && (in.Ref() == g.Object || locationOf(g.Object) == "")
+	hasOneEdit := in != nil && len(alike) == 1
+	citesEdit := hasOneEdit && (in.Ref() == g.Object || locationOf(g.Object) == "")
 	if citesEdit {
 		f.causes = v.sharedCauseRefs()
 	}
@@ -134,7 +149,7 @@ func (v *diffView) unknownProblem(r result.DiffReason) *changeFinding {
 	f.decides = r.Decides
 	f.isAcceptable = true
 	f.lacksClients = false
-	f.topic = v.unknownText(r)
+	f.topic = v.unknownTopic(r)
 	f.word = func(v *diffView) (w wording) {
 		switch {
 		case r.Kind == result.ReasonUnknownEffect:
@@ -143,9 +158,22 @@ func (v *diffView) unknownProblem(r result.DiffReason) *changeFinding {
 			w = v.only(f.requests).requestWording("")
 			w.details = slices.Insert(w.details, 0, textui.Note{Label: detailLabel, Text: detail})
 		}
-		w.text = f.topic
+		w.text = v.unknownText(r)
 		w.next = v.stepFor(r)
 		return w
 	}
 	return f
+}
+
+// unknownTopic has the data of unknownText.
+func (v *diffView) unknownTopic(r result.DiffReason) string {
+	switch {
+	case r.Kind == result.ReasonNoProxies:
+		return topicOf(r.Kind)
+	case r.Kind == result.ReasonUnknownEffect:
+		return topicOf(r.Kind, v.Unaccepted().Summary.Unknown)
+	case r.Code == reason.NotTracedCode:
+		return topicOf(r.Code, r.Text)
+	}
+	return topicOf(r.Kind, mapped(v.byHost(hasFate(result.CallUnjudged)), shortHost))
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 )
@@ -65,7 +67,7 @@ func (l *findingList) prefix(f *changeFinding) string {
 }
 
 // omittedNotesText counts the notes that a report does not show, and names the subjects of opened access and warnings.
-func omittedNotesText(omitted []*changeFinding) string {
+func omittedNotesText(omitted []*changeFinding, names int) string {
 	if len(omitted) == 0 {
 		return ""
 	}
@@ -79,13 +81,13 @@ func omittedNotesText(omitted []*changeFinding) string {
 		if alike[0].kind > lintNote {
 			return topics[alike[0].kind]
 		}
-		return topics[alike[0].kind] + subjectsText(alike)
+		return topics[alike[0].kind] + subjectsText(alike, names)
 	})
 	return withCommas(len(omitted)) + " more, listed by --all: " + strings.Join(texts, "; ") + "."
 }
 
 // omittedProblemsText counts the problems that a report does not describe. It is empty if there are none.
-func (l *findingList) omittedProblemsText(omitted []*changeFinding) string {
+func (l *findingList) omittedProblemsText(omitted []*changeFinding, names int) string {
 	if len(omitted) == 0 {
 		return ""
 	}
@@ -99,14 +101,15 @@ func (l *findingList) omittedProblemsText(omitted []*changeFinding) string {
 		if len(l.views) > 1 {
 			text += " in " + environmentsText(distinct(environments))
 		}
-		texts = append(texts, text+subjectsText(alike))
+		texts = append(texts, text+subjectsText(alike, names))
 	}
 	return count(len(omitted), "more finding", "more findings") + ", listed by --all: " + strings.Join(texts, "; ") + "."
 }
 
 // headline returns the label with its environments, and the sentences that follow it.
 func (l *findingList) headline(f *changeFinding) (label, text string) {
-	if text = f.sentence(); text != "" {
+	text = f.sentence()
+	if text != "" {
 		text = endSentence(text)
 	}
 	if !strings.HasSuffix(f.label, ":") {
@@ -201,22 +204,36 @@ func (f *changeFinding) hasCausesOf(other *changeFinding) bool {
 	return len(f.causes) > 0 && slices.Equal(f.causes, other.causes) && len(f.lint)+len(other.lint) == 0
 }
 
-// subjectsText starts with the subjects that have a known client.
-func subjectsText(findings []*changeFinding) string {
+// subjectsText starts with the subjects that have a known client. A finding without subjects has one entry, for its files or edits.
+func subjectsText(findings []*changeFinding, names int) string {
 	var known, subjects []string
 	for _, f := range findings {
 		known = append(known, f.knownSubjects...)
 		subjects = append(subjects, f.subjects...)
 		if len(f.subjects) == 0 {
-			subjects = append(subjects, withoutEmpty(slices.Concat(f.places, f.causeTexts))...)
+			subjects = append(subjects, listText(withoutEmpty(slices.Concat(f.places, f.causeTexts)), 1))
 		}
 	}
+	subjects = withoutEmpty(subjects)
 	if len(subjects) == 0 {
 		return ""
 	}
-	return " (" + listText(distinct(slices.Concat(known, subjects)), diffTargets) + ")"
+	return " (" + listText(distinct(slices.Concat(known, subjects)), names) + ")"
 }
 
-func outagesText(targets []string) string {
-	return "Also affected, and in use: " + listText(targets, diffTargets) + "."
+func outagesText(targets []string, names int) string {
+	return "Also affected, and in use: " + listText(targets, names) + "."
+}
+
+// withoutShownRows omits the requests whose access rows an earlier problem has. A row covers every edit, not only those of one finding.
+func (f *changeFinding) withoutShownRows(earlier []*changeFinding) []*result.CallChange {
+	shown := sets.New[*result.AccessChange]()
+	for _, other := range earlier {
+		if other.hasExamples {
+			shown.Insert(other.view.changedAccess(other.requests)...)
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(f.requests), func(c *result.CallChange) bool {
+		return f.view.showsAsAccess(c) && shown.HasAll(f.view.accessOf[c]...)
+	})
 }

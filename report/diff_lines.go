@@ -44,8 +44,8 @@ func withoutAddress(c *result.Change) string {
 	return describe(&general)
 }
 
-// lines describes each change of the block. The listeners for the pods of a headless Service share a line.
-func (b *block) lines() []string {
+// linesOf describes each change of a block. The listeners for the pods of a headless Service share a line.
+func (v *diffView) linesOf(b *block) []string {
 	type key struct {
 		general string
 		only    *result.Change
@@ -58,7 +58,7 @@ func (b *block) lines() []string {
 	}
 	return mapped(groupBy(slices.Collect(b.all), keyOf), func(alike []*result.Change) string {
 		if len(alike) == 1 {
-			return describe(alike[0])
+			return describe(v.shownChange(alike[0]))
 		}
 		return withoutAddress(alike[0]) + " (for each of " + withCommas(len(alike)) + " addresses)"
 	})

@@ -42,6 +42,7 @@ func (v *diffView) misnamedGatewayNotes() []*changeFinding {
 		text := refName(m.Named) + " is not in the input, but " + refName(m.Likelier) + " accepts " + m.Host +
 			". Check which one you meant. If the first exists, it publishes " + listText(hosts, diffTargets)
 		files := mapped(m.Routes, func(route result.Ref) string { return route.Source.File })
-		return &changeFinding{kind: exposureNote, text: text, subjects: hosts, places: distinct(files)}
+		topic := topicOf(m.Named, m.Likelier, m.Host, hosts)
+		return &changeFinding{kind: exposureNote, topic: topic, text: text, subjects: hosts, places: distinct(files)}
 	})
 }

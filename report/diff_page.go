@@ -40,7 +40,9 @@ func DiffHTML(out io.Writer, d *result.Diff, input string) error {
 
 // leadWithRisk keeps a green heading from standing above opened access, a new public route or a warning.
 func (l *findingList) leadWithRisk() {
-	if len(l.problems) > 0 || l.outcomes[0].label == warningLabel || len(l.notes) == 0 || l.notes[0].kind > warningNote {
+	isGreen := len(l.problems) == 0 && l.outcomes[0].label != warningLabel
+	hasRisk := len(l.notes) > 0 && l.notes[0].kind <= warningNote
+	if !isGreen || !hasRisk {
 		return
 	}
 	risk := l.notes[0]
@@ -106,7 +108,7 @@ func (l *findingList) findingBlock(block findingBlock, i int) *htmlreport.Page {
 		page.Summary = text
 	}
 	if outages := f.unnamedOutages(); len(outages) > 0 {
-		page.Summary = outagesText(outages)
+		page.Summary = outagesText(outages, diffTargets)
 	}
 	if label, cause := block.cause(i); label != "" {
 		if cause != "" {

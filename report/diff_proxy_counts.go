@@ -40,7 +40,7 @@ func proxyCounts(d *result.Diff) (counts statements) {
 		counts.state("no known difference for " + proxies)
 	case len(d.RevisionMoves) > 0, s.AssumedGatewaysChanged > 0:
 		counts.state("the configuration of " + proxies + " is unchanged")
-	case len(d.Calls) > 0 || s.IdleChanged+s.AssumedChanged+s.WithoutProxy > 0 || changesSourceRanges(d) || memoryChangeText(s.Memory) != "":
+	case hasOtherEffects(d):
 		counts.state("the configuration of " + proxies + " is unchanged")
 	default:
 		counts.state("no difference for " + proxies)
@@ -93,3 +93,10 @@ func deletedWorkloads(d *result.Diff) int {
 
 // compared is how many proxies either mesh has.
 func compared(s result.DiffSummary) int { return s.Proxies + s.Added + s.Removed }
+
+// hasOtherEffects reports a difference that is not in the configuration of a running proxy.
+func hasOtherEffects(d *result.Diff) bool {
+	s := d.Summary
+	affectsRequests := len(d.Calls) > 0 || changesSourceRanges(d)
+	return affectsRequests || s.IdleChanged+s.AssumedChanged+s.WithoutProxy > 0 || memoryChangeText(s.Memory) != ""
+}

@@ -65,28 +65,52 @@ func resultText(calls []*result.CallChange) string {
 // targetsOf names the hosts of some requests. It adds the paths, methods and headers if only those are affected.
 func (v *diffView) targetsOf(calls []*result.CallChange) (targets []string) {
 	for _, ofHost := range groupBy(calls, hostOfCall) {
-		var parts []hostPart
-		for _, same := range groupBy(ofHost, func(c *result.CallChange) [2]string { return [2]string{c.After.Text, conditionOf(c)} }) {
-			for _, c := range same {
-				parts = append(parts, hostPart{strings.TrimSuffix(shortestPath(c, same), "/"), conditionOf(c)})
+		for _, part := range v.partsOf(ofHost) {
+			if hostOfCall(ofHost[0]) == "*" && part.path != "" {
+				part.path = " at " + part.path
 			}
-		}
-		isAnyHost := hostOfCall(ofHost[0]) == "*"
-		movesAtGateway := isViaGateway(ofHost[0]) && ofHost[0].Rerouted() // no example shows the paths of those
-		if slices.Contains(parts, hostPart{}) || v.showsAsAccess(ofHost[0]) || isAnyHost && !movesAtGateway {
-			parts = []hostPart{{}}
-		}
-		all := sets.New(parts...)
-		for _, part := range distinct(parts) {
-			if part.condition == "" || !all.Has(hostPart{path: part.path}) {
-				if isAnyHost && part.path != "" {
-					part.path = " at " + part.path
-				}
-				targets = append(targets, hostWithPort(ofHost)+part.path+part.condition)
-			}
+			targets = append(targets, hostWithPort(ofHost)+part.path+part.condition)
 		}
 	}
 	return targets
+}
+
+// partsOf returns the parts of one host to which some requests go. There is at least one.
+func (v *diffView) partsOf(ofHost []*result.CallChange) (parts []hostPart) {
+	first := ofHost[0]
+	isOutage := isViaGateway(first) && first.Fate == result.CallFails // its headline precedes the rows
+	isUnlisted := hostOfCall(first) == "*" && !isViaGateway(first)
+	if v.showsAsAccess(first) && !isOutage || isUnlisted {
+		return []hostPart{{}}
+	}
+	for _, same := range groupBy(ofHost, func(c *result.CallChange) [2]string { return [2]string{c.After.Text, conditionOf(c)} }) {
+		for _, c := range same {
+			for _, path := range pathsOf(c, same) {
+				parts = append(parts, hostPart{strings.TrimSuffix(path, "/"), conditionOf(c)})
+			}
+		}
+	}
+	all := sets.New(parts...)
+	if all.Has(hostPart{}) {
+		return []hostPart{{}}
+	}
+	return slices.DeleteFunc(distinct(parts), func(part hostPart) bool { return part.condition != "" && all.Has(hostPart{path: part.path}) })
+}
+
+// pathsOf returns the shortestPath of an entry, and the paths of its other requests that do not start with an earlier one.
+func pathsOf(c *result.CallChange, alike []*result.CallChange) []string {
+	paths := []string{shortestPath(c, alike)}
+	for _, path := range slices.Sorted(slices.Values(mapped(c.Requests, func(r result.AffectedRequest) string { return r.Path }))) {
+		path, _, _ = strings.Cut(path, "?")
+		isCovered := func(earlier string) bool {
+			earlier, _, _ = strings.Cut(strings.ToLower(earlier), "?")
+			return strings.HasPrefix(strings.ToLower(path), strings.TrimSuffix(earlier, "/"))
+		}
+		if !slices.ContainsFunc(paths, isCovered) {
+			paths = append(paths, path)
+		}
+	}
+	return paths
 }
 
 // hostPart selects some requests to a host. The zero value is all of them.
@@ -103,7 +127,8 @@ func conditionOf(c *result.CallChange) string {
 		}
 		methods = append(methods, r.Methods...)
 	}
-	if methods = distinct(methods); len(methods) > 0 && len(methods) <= namedHosts {
+	methods = distinct(methods)
+	if len(methods) > 0 && len(methods) <= namedHosts {
 		words = append(words, "method "+strings.Join(methods, " or "))
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Call.Headers)) {
@@ -128,7 +153,8 @@ func hostWithPort(calls []*result.CallChange) string {
 	for _, c := range calls {
 		isDefault := c.Call.Port == 80 || c.Call.Port == 443
 		isConnection := c.Call.Protocol == "tcp" || c.Call.Protocol == "tls"
-		if isDefault || !isConnection && !isUnreachable(c) && c.After.Reason != "NoServicePort" {
+		mayLackPort := isUnreachable(c) || c.After.Reason == "NoServicePort"
+		if isDefault || !isConnection && !mayLackPort {
 			return shortHost(calls)
 		}
 		ports = append(ports, strconv.Itoa(c.Call.Port))
@@ -151,7 +177,7 @@ func (v *diffView) targetWithClients(calls []*result.CallChange) string {
 		clients = []string{"used by " + listText(formerClientsOf(calls), namedClients) + " until this change"}
 	case hasNoKnownClient(calls):
 		clients = []string{"no known client"}
-	case len(inside) > 0:
+	case len(inside) > 0 && !hasNoKnownClient(inside):
 		clients = []string{"from " + v.clientNames(inside)}
 	}
 	if i := slices.IndexFunc(calls, isViaGateway); i >= 0 && calls[i].From.AssumedGateway {
@@ -160,6 +186,15 @@ func (v *diffView) targetWithClients(calls []*result.CallChange) string {
 		clients = append(clients, "via a gateway")
 	}
 	return listText(v.targetsOf(calls), namedHosts) + " (" + strings.Join(clients, " and ") + ")"
+}
+
+// rowClientNames describes the clients of a row. Its requests can have more, because several rows can summarize one request.
+func (v *diffView) rowClientNames(row *result.AccessChange) string {
+	return v.clientNames(mapped(v.callsOf(row), func(c *result.CallChange) *result.CallChange {
+		own := *c
+		own.ClientGroup = row.ClientGroup
+		return &own
+	}))
 }
 
 // clientNames describes the clients of some requests, without pod counts.

@@ -100,7 +100,8 @@ func bypassesGateway(c *result.CallChange) bool { return c.BypassedGateway != ""
 
 // predictsFailure selects the mistakes, the errors, and the warnings of the MA1xxx rules, which are about failing requests.
 func predictsFailure(f result.Finding) bool {
-	return f.Mistake || f.Severity == result.SeverityError || f.Severity == result.SeverityWarning && strings.HasPrefix(f.Rule, "MA1")
+	warnsOfFailure := f.Severity == result.SeverityWarning && strings.HasPrefix(f.Rule, "MA1")
+	return f.Mistake || f.Severity == result.SeverityError || warnsOfFailure
 }
 
 // statesFailure reports whether the headline already has a problem that a new lint finding would probably repeat.
@@ -141,7 +142,8 @@ func (v *diffView) sharedCause() *result.Input {
 	for _, proxies := range slices.Concat(v.Gone, v.New) {
 		causes = append(causes, proxies.Inputs)
 	}
-	if causes = slices.CompactFunc(causes, slices.Equal); len(causes) != 1 || len(causes[0]) != 1 {
+	causes = slices.CompactFunc(causes, slices.Equal)
+	if len(causes) != 1 || len(causes[0]) != 1 {
 		return nil
 	}
 	return v.inputs[causes[0][0]]

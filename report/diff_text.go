@@ -85,7 +85,7 @@ func (t *findingsText) otherResults() {
 	}
 	if len(omitted) > 0 {
 		t.Blank()
-		t.Text(t.omittedProblemsText(omitted))
+		t.Text(t.omittedProblemsText(omitted, diffTargets))
 	}
 	differing, _ := t.splitOutcomes()
 	t.printOutcomes(differing)
@@ -147,9 +147,8 @@ func (t *findingsText) printOutcomes(outcomes []*changeFinding) {
 
 // listedNotes omits the notes that another part of the report has.
 func (t *findingsText) listedNotes() (notes, omitted []*changeFinding) {
-	hasSection := func(f *changeFinding) bool {
-		return f.kind == lintNote && !t.o.All && len(t.views) == 1 && matchesPart("finding")(t.views[0])
-	}
+	listsLint := !t.o.All && len(t.views) == 1 && matchesPart("finding")(t.views[0])
+	hasSection := func(f *changeFinding) bool { return f.kind == lintNote && listsLint }
 	notes, omitted = split(slices.DeleteFunc(slices.Clone(t.notes), hasSection), limit(t.o.All, visibleNotes))
 	if len(t.problems) > 0 {
 		notes = slices.DeleteFunc(notes, (*changeFinding).isGeneralWarning)
@@ -163,7 +162,7 @@ func (t *findingsText) printNotes() {
 		t.note(f)
 	}
 	if len(omitted) > 0 {
-		t.Item(textui.Plain, "-", omittedNotesText(omitted))
+		t.Item(textui.Plain, "-", omittedNotesText(omitted, diffTargets))
 	}
 }
 
@@ -193,6 +192,9 @@ func (t *findingsText) proxies() {
 	} else {
 		first.proxySummary()
 	}
+	if s := first.view.Summary; len(t.problems) > 0 && s.Changed > 0 && s.Added+s.Removed > 0 { // a headline has no counts
+		t.Indent().Text("The total includes " + oneSidedCounts(s) + ".")
+	}
 	for i, v := range resized {
 		if i > 0 {
 			size := strings.TrimPrefix(v.sizeHeading(), "Proxy configuration: ")
@@ -220,12 +222,14 @@ func (t *findingsText) examples(problems []*changeFinding) {
 	for i, f := range problems {
 		isAlike := func(earlier *changeFinding) bool {
 			hasRows := len(f.view.changedAccess(f.requests)) > 0
-			return earlier.hasExamples && earlier.sharesFault(f) && slices.Equal(outcomes(earlier), outcomes(f)) && !hasRows
+			failsAlike := earlier.sharesFault(f) && slices.Equal(outcomes(earlier), outcomes(f))
+			return earlier.hasExamples && failsAlike && !hasRows
 		}
-		if t.o.All || !f.hasExamples || len(f.subjects) <= namedHosts && slices.ContainsFunc(problems[:i], isAlike) {
+		isExplained := len(f.subjects) <= namedHosts && slices.ContainsFunc(problems[:i], isAlike)
+		if t.o.All || !f.hasExamples || isExplained {
 			continue
 		}
-		w := t.writer(f.part())
+		w := t.writer(f.view.only(f.withoutShownRows(problems[:i])))
 		for _, s := range w.view.sections() {
 			p := t.Section(s.title + w.suffix)
 			if len(s.calls) > 0 {

@@ -75,10 +75,11 @@ func (v *diffView) editedInputNotes() []*changeFinding {
 			files = append(files, g.Object.Source.File)
 		}
 	}
-	if names = distinct(names); len(names) == 0 {
+	names = distinct(names)
+	if len(names) == 0 {
 		return nil
 	}
 	text := listText(names, namedClients) + verb(len(names), " was", " were") +
 		" not fully analyzed. The edits are assumed not to affect traffic"
-	return []*changeFinding{{kind: limitationNote, text: text, places: distinct(files)}}
+	return []*changeFinding{{kind: limitationNote, topic: topicOf("edited", names), text: text, places: distinct(files)}}
 }

@@ -110,7 +110,7 @@ func (v *diffView) changesSection() htmlreport.Section {
 			table.Add(htmlreport.Text(b.summary()), kind, proxies, workloads, cause)
 			continue
 		}
-		for _, line := range b.lines() {
+		for _, line := range v.linesOf(b) {
 			table.Add(htmlreport.Text(line), kind, proxies, workloads, cause)
 		}
 	}

@@ -96,7 +96,8 @@ func (p *Proposal) Verify(ctx context.Context, trial Trial) (effect Effect, err 
 		return effect, ErrStillFails
 	}
 	repaired := mesh.New(trial.Mesh)
-	if effect.Notes, err = p.checkOpened(ctx, repaired, openedIn(trial.After).Difference(p.opens)); err != nil {
+	effect.Notes, err = p.checkOpened(ctx, repaired, openedIn(trial.After).Difference(p.opens))
+	if err != nil {
 		return effect, err
 	}
 	ways := follow.New(repaired)

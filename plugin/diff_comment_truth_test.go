@@ -1,0 +1,263 @@
+package plugin_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/mesh-audit/mesh-audit/internal/dev/meshtest"
+)
+
+// commentFor returns the Markdown report of a change, without its escapes.
+func commentFor(t *testing.T, before, after string, args ...string) string {
+	t.Helper()
+	_, comment := diffManifests(t, before, after, append(args, "-o", "markdown")...)
+	return unescaped.Replace(comment)
+}
+
+func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
+
+// siteWith routes a host to shop/web, apart from the requests that some matches send to data/stock.
+func siteWith(host string, matches ...string) string {
+	var routes string
+	for _, match := range matches {
+		routes += "{match: [" + match + "], route: [{destination: {host: stock.data.svc.cluster.local}}]}, "
+	}
+	return strings.Replace(routeFromOutside("shop/site", host, "web"), "http: [", "http: ["+routes, 1)
+}
+
+func TestRouteFromOutsideNamesOnlyItsAddresses(t *testing.T) {
+	const wildcard, oneHost = "'*.example.com'", `{headers: {":authority": {exact: stock.example.com}}}`
+	runRiskCases(t, openMesh+gatewayWithHosts("LoadBalancer", "'*'"), map[string]riskCase{
+		"host below a wildcard": {siteWith(wildcard), siteWith(wildcard, oneHost), `token, at stock\.example\.com\.$`},
+		"path of a wildcard":    {siteWith(wildcard), siteWith(wildcard, "{uri: {prefix: /stock}}"), `token, at \*\.example\.com/stock\.$`},
+		"path of any host":      {siteWith("'*'"), siteWith("'*'", "{uri: {prefix: /stock}}"), `at the gateway's address for /stock\.$`},
+	})
+}
+
+func TestIngressToAnUnknownBackend(t *testing.T) {
+	chart := func(namespace string) string {
+		return customResource("argoproj.io/v1alpha1", "Application", "argocd/console",
+			"source: {repoURL: 'https://charts.example.com', chart: console, targetRevision: 1.0.0}, "+
+				"destination: {server: 'https://kubernetes.default.svc', namespace: "+namespace+"}")
+	}
+	ingress := func(namespace string) string {
+		return customResource("networking.k8s.io/v1", "Ingress", namespace+"/console", "ingressClassName: nginx, "+
+			"rules: [{host: console.example.com, http: {paths: [{path: /, pathType: Prefix, "+
+			"backend: {service: {name: console, port: {number: 80}}}}]}}]")
+	}
+	remote, route := chart("data"), ingress("data")
+	service := meshtest.Object("Service", "data/console", "selector: {app: console}, ports: [{name: http, port: 80}]")
+	plain := "---\napiVersion: v1\nkind: Namespace\nmetadata: {name: tools}\n" + chart("tools")
+	const open = `^data/console becomes reachable .* its workload, which is not in the input, requires one, at console\.example\.com\.$`
+	runRiskCases(t, openMesh, map[string]riskCase{
+		"Service in another chart": {remote, remote + route, open},
+		"pods in another chart":    {remote + service, remote + service + route, open},
+		"its manifests are added":  {remote + route, remote + route + httpApplication("data/console"), ""},
+		"outside the mesh":         {plain, plain + ingress("tools"), ""},
+	})
+}
+
+func TestOutageNamesEachPath(t *testing.T) {
+	mesh := openMesh + gatewayWithHosts("LoadBalancer", "'*'")
+	paths := []string{"{uri: {prefix: /items}}", "{uri: {prefix: /stock}}"}
+	anyHost := mesh + siteWith("'*'", paths[1])
+	expectText(t, commentFor(t, anyHost, anyHost+stockPolicy()),
+		`BREAKING: requests to the catch-all host at /stock `)
+
+	twoPaths := meshtest.Object("VirtualService", "data/stock", "hosts: [stock.example.com], gateways: [ops/public]",
+		"http: [{match: ["+strings.Join(paths, ", ")+"], route: [{destination: {host: stock}}]}]")
+	expectText(t, commentFor(t, mesh+twoPaths, mesh), `BREAKING: requests to stock.example.com/items, stock.example.com/stock \(`)
+}
+
+func TestCatchAllHostIsNamed(t *testing.T) {
+	mesh := openMesh + gatewayWithHosts("LoadBalancer", "'*'")
+	routed := siteWith("'*'", "{uri: {prefix: /stock}}")
+	expectText(t, commentFor(t, mesh+routed, mesh+siteWith("'*'")), `requests for /stock on the catch-all host now reach`, `!unknown\.invalid`)
+
+	broken := strings.Replace(routed, "stock.data.svc.cluster.local", "stock.data.svc.cluster.local, subset: v9", 1)
+	expectText(t, commentFor(t, mesh+broken, mesh+routed), `external clients now succeed for the catch-all host at /stock`)
+}
+
+func TestHeadlineNamesNoExampleClient(t *testing.T) {
+	route := strings.Replace(routeFromOutside("data/stock", "stock.example.com", "stock"), "[ops/public]", "[ops/public, mesh]", 1)
+	mesh := openMesh + gatewayWithHosts("LoadBalancer", "'*'")
+	broken := strings.Replace(route, "{host: stock}", "{host: stock, subset: v9}", 1)
+	expectText(t, commentFor(t, mesh+route, mesh+broken), `requests to stock.example.com \(via a gateway\)`)
+}
+
+func TestDeniedPathThatAPortAvoids(t *testing.T) {
+	for _, serviceType := range []string{"LoadBalancer", "ClusterIP"} {
+		mesh := openMesh + gatewayWithHosts(serviceType, "'*'") + routeFromOutside("data/stock", "stock.example.com", "stock")
+		for hosts, isAvoidable := range map[string]bool{"stock.example.com": true, "stock.example.com, 'stock.example.com:*'": false} {
+			after := mesh + meshtest.Object("AuthorizationPolicy", "ops/admin", "action: DENY",
+				"rules: [{to: [{operation: {hosts: ["+hosts+"], paths: ['/admin*']}}]}]")
+			status, _, _ := run(t, "explain", "ops/ingress", "http://stock.example.com/admin", "-H", "Host: stock.example.com:80",
+				"-f", manifestFile(t, after))
+			comment := commentFor(t, mesh, after)
+			listsPort := strings.Contains(comment, "except /admin*; stock.example.com:80")
+			warns := strings.Contains(comment, "has a policy that external clients avoid")
+			if isAvoidable != (status == 0) || listsPort != isAvoidable || warns != (isAvoidable && serviceType == "LoadBalancer") {
+				t.Errorf("%s with hosts %s: explain exits with %d\n%s", serviceType, hosts, status, comment)
+			}
+		}
+	}
+}
+
+func TestMisnamedGatewayOfEitherAPI(t *testing.T) {
+	const hint = `Gateway edge/main is not in the input, but Gateway ops/public accepts stock\.example\.com`
+	listener := func(fields string) string {
+		return openMesh + customResource("gateway.networking.k8s.io/v1", "Gateway", "ops/public",
+			"gatewayClassName: istio, listeners: [{name: http, port: 80, protocol: HTTP, "+fields+"}]")
+	}
+	route := customResource("gateway.networking.k8s.io/v1", "HTTPRoute", "data/stock",
+		"parentRefs: [{name: main, namespace: edge}], hostnames: [stock.example.com], rules: [{backendRefs: [{name: stock, port: 80}]}]")
+	const fromAll = ", allowedRoutes: {namespaces: {from: All}}"
+	for fields, want := range map[string]string{
+		"hostname: '*.example.com'" + fromAll: hint,
+		"hostname: '*.example.org'" + fromAll: "!" + hint,
+		"hostname: '*.example.com'":           "!" + hint,
+	} {
+		expectText(t, commentFor(t, listener(fields), listener(fields)+route), want)
+	}
+
+	mesh := openMesh + gatewayWithHosts("LoadBalancer", "'*.example.com'")
+	corrected := routeFromOutside("data/stock", "stock.example.com", "stock")
+	misnamed := strings.Replace(corrected, "ops/public", "edge/main", 1)
+	expectText(t, commentFor(t, mesh+corrected, mesh+misnamed, "--all"), hint)
+	expectText(t, commentFor(t, mesh+misnamed, mesh+corrected, "--all"), "!"+hint)
+}
+
+func fluxKustomization(name, fields string) string {
+	return customResource("kustomize.toolkit.fluxcd.io/v1", "Kustomization", "flux-system/"+name,
+		"path: ./"+name+", sourceRef: {kind: GitRepository, name: flux-system}"+fields)
+}
+
+// A mutating webhook can add postBuild to every Kustomization.
+func TestVariableWithoutPostBuild(t *testing.T) {
+	base := repository{
+		"cluster/apps.yaml": fluxKustomization("apps", ""),
+		"apps/mesh.yaml":    openMesh + gatewayWithHosts("LoadBalancer", "'*.${DOMAIN}'"),
+	}
+	commitAll(t, base, base.with(repository{"apps/route.yaml": routeFromOutside("data/stock", "'stock.${DOMAIN}'", "stock")}))
+	_, report, _ := run(t, "diff", "--base", "HEAD^", "-f", "cluster", "--var", "DOMAIN=example.com")
+	expectText(t, oneLine(report), `at stock\.example\.com`, `!\.invalid`)
+}
+
+func TestOneErrorIsOneFinding(t *testing.T) {
+	t.Run("source that fails to build", func(t *testing.T) {
+		base := repository{
+			"cluster/apps.yaml":       fluxKustomization("apps", ""),
+			"cluster/mesh.yaml":       openMesh + gatewayWithHosts("LoadBalancer", "'*'") + routeFromOutside("data/a", "a.example.com", "console"),
+			"apps/kustomization.yaml": "resources: [console.yaml]\n",
+			"apps/console.yaml":       httpApplication("data/console"),
+		}
+		broken := base.with(repository{"apps/kustomization.yaml": "resources: [console.yaml, missing.yaml]\n"})
+		commitAll(t, broken, broken.with(repository{"apps/console.yaml": httpApplication("data/console") + httpApplication("data/more")}))
+		_, report, _ := run(t, "diff", "--base", "HEAD^", "-f", "cluster", "--fail-on", "lost")
+		expectText(t, oneLine(report), `INCOMPLETE: .*missing\.yaml`, `!external manifest source`)
+	})
+	t.Run("resource that stays invalid", func(t *testing.T) {
+		entry := func(address string) string {
+			return openMesh + meshtest.Object("ServiceEntry", "shop/db", "hosts: [db.example], addresses: ["+address+"]",
+				"ports: [{number: 5432, name: tcp, protocol: TCP}]")
+		}
+		expectText(t, commentFor(t, entry("one.internal"), entry("two.internal")), `two\.internal`, `!before the change`)
+	})
+}
+
+func TestEditedPluginOptionsAreNamed(t *testing.T) {
+	application := func(values string) string {
+		return customResource("argoproj.io/v1alpha1", "Application", "argocd/policies",
+			"source: {repoURL: 'https://charts.example.com', chart: raw, targetRevision: 1.0.0, "+
+				"plugin: {env: [{name: HELM_VALUES, value: '"+values+"'}]}}, destination: {server: 'https://kubernetes.default.svc', namespace: data}")
+	}
+	before := application("open: true")
+	runRiskCases(t, openMesh, map[string]riskCase{
+		"edited":    {before, application("open: false"), `options of the Argo CD plugin were added or changed`},
+		"unchanged": {before, before + httpApplication("ops/new"), ""},
+	})
+}
+
+func TestReasonForNoRepairStaysWithItsFinding(t *testing.T) {
+	deny := meshtest.Object("AuthorizationPolicy", "books/vault", "selector: {matchLabels: {app: vault}}, action: DENY, rules: [{}]")
+	mesh := meshtest.Namespaces("books") + bookService("vault", "localhost") + deny + bookService("desk", "shelf.books")
+	before := mesh + bookService("shelf", "localhost") + bookService("clerk", "localhost")
+	comment := commentFor(t, before, mesh+bookService("clerk", "vault.books"), "--fail-on", "unreachable")
+	for finding := range strings.SplitSeq(comment, "\n**BREAKING") {
+		for part := range strings.SplitSeq(finding, "\n**FAILED") {
+			if strings.Contains(part, "a DENY policy matches") && !strings.Contains(part, "vault.books") {
+				t.Errorf("the reason is below another finding:\n%s", comment)
+			}
+		}
+	}
+	expectText(t, comment, `BREAKING: requests to shelf\.books`, `dependency on vault\.books`)
+}
+
+func TestAdviceNamesNoSharedTemplate(t *testing.T) {
+	sidecar := "apiVersion: networking.istio.io/v1\nkind: Sidecar\nmetadata: {name: {{ .Release.Name }}}\n" +
+		"spec:\n  workloadSelector: {labels: {app: {{ .Release.Name }}}}\n  egress:\n  - hosts:\n    - istio-system/*\n" +
+		"    {{- if .Values.usesPay }}\n    - ./pay.shop.svc.cluster.local\n    {{- end }}\n"
+	before := sharedChart().with(repository{
+		"chart/templates/sidecar.yaml": sidecar, "web.yaml": "url: http://pay\nusesPay: true\n", "pay.yaml": "callers: [web, cart]\n",
+	})
+	newCaller := repository{"cart.yaml": "url: http://pay\n"}
+	for name, edits := range map[string]repository{
+		"missing import":         newCaller,
+		"beside another failure": newCaller.with(repository{"pay.yaml": "callers: [cart]\n"}),
+		"removed import":         {"web.yaml": "url: http://pay\n"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			commitAll(t, before, before.with(edits))
+			for _, format := range []string{"text", "markdown"} {
+				status, report, _ := run(t, "diff", "--base", "HEAD^", "-o", format)
+				if status != 1 {
+					t.Errorf("exit status %d, want 1", status)
+				}
+				expectText(t, oneLine(report), `Sidecar shop/(cart|web)`, `!chart/templates/sidecar`, `!\+\+\+ b/chart`)
+			}
+		})
+	}
+}
+
+func TestRevertNamesNoTemplateOfARemovedResource(t *testing.T) {
+	before := sharedChart().with(repository{
+		"chart/templates/workload.yaml": "{{- if not .Values.isOff }}\n" + listedWorkload + "{{- end }}\n",
+		"cart.yaml":                     "callers: [web]\n",
+	})
+	commitAll(t, before, before.with(repository{"cart.yaml": "callers: [web]\nisOff: true\n"}))
+	_, report, _ := run(t, "diff", "--base", "HEAD^", "-o", "markdown")
+	expectText(t, report, `Next:.*shop/cart`, `!Next:.*templates/`)
+}
+
+func TestFindingsShareTheirAccessRows(t *testing.T) {
+	var routes, policies string
+	mesh := openMesh + gatewayWithHosts("LoadBalancer", "'*'")
+	for i := range 2 {
+		name := fmt.Sprint("app", i)
+		mesh += httpApplication("shop/" + name)
+		routes += "{match: [{uri: {prefix: /" + name + "}}], route: [{destination: {host: " + name + "}}]}, "
+		policies += meshtest.Object("AuthorizationPolicy", "shop/"+name, "selector: {matchLabels: {app: "+name+"}}")
+	}
+	mesh += strings.Replace(routeFromOutside("shop/site", "www.example.com", "web"), "http: [", "http: ["+routes, 1)
+	_, text := diffManifests(t, mesh, mesh+policies)
+	expectText(t, oneLine(text), `www.example.com/app0`, `www.example.com/app1`, `outside, via`, `!outside, via.*outside, via`)
+}
+
+func TestTotalNamesRemovedProxies(t *testing.T) {
+	before, after := openMesh+httpApplication("ops/old"), openMesh
+	_, text := diffManifests(t, before, after)
+	expectText(t, text, `The total includes 1 removed proxy\.`)
+	expectText(t, commentFor(t, before, after), `Proxy configuration: .*including 1 removed proxy`)
+}
+
+func TestAccessThroughAnInternalGatewayIsNotExternal(t *testing.T) {
+	open := openMesh + gatewayWithHosts("ClusterIP", "'*'") + routeFromOutside("data/stock", "stock.example.com", "stock")
+	expectText(t, commentFor(t, open+stockPolicy(ruleFor("web", "methods: [GET]")), open),
+		`stock.example.com is opened to the clients of gateway ops/ingress`, `!external`)
+}
+
+func TestAccessRowNamesOnlyItsOwnClients(t *testing.T) {
+	comment := commentFor(t, openMesh, openMesh+stockPolicy(ruleFor("web", "methods: [GET]")))
+	expectText(t, comment, `from shop/web: now only GET`, `from data/stock: all access lost`)
+}
