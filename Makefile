@@ -187,8 +187,8 @@ picture: build ## Save the README's picture from the demo's HTML report (needs C
 
 ##@ Real Istio and Kubernetes
 
-KUBE := v1.37.2
-KUBE_FLAGS := -X k8s.io/component-base/version.gitVersion=$(KUBE) -X k8s.io/component-base/version.gitMajor=1 -X k8s.io/component-base/version.gitMinor=37
+KUBE := v1.38.0
+KUBE_FLAGS := -X k8s.io/component-base/version.gitVersion=$(KUBE) -X k8s.io/component-base/version.gitMajor=1 -X k8s.io/component-base/version.gitMinor=38
 
 # Unlike go build, go run keeps what it has linked in the build cache.
 # install -C leaves an unchanged program alone, because another CI stage might be running it.
