@@ -30,6 +30,9 @@ func withoutWorkloads(manifests string, keep *regexp.Regexp) string {
 
 // TestCommandsAgree compares the answers of different commands about random meshes.
 func TestCommandsAgree(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	t.Chdir(t.TempDir())
 	inputs := []*regexp.Regexp{regexp.MustCompile(`.`), regexp.MustCompile(`namespace: edge`), regexp.MustCompile(`namespace: (edge|front)`)}
 	for seed := range meshtest.Seeds(6, 30) {

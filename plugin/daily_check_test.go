@@ -244,6 +244,9 @@ func (r *replay) check(t *testing.T, today, retention int, flags ...string) (int
 }
 
 func TestDailyCheckOverThreeWeeks(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	for seed := range meshtest.Seeds(1, 4) {
 		for i, retention := range []int{10, 15, 35} {
 			r := newReplay(t, 3*seed+uint64(i))

@@ -60,6 +60,9 @@ func (r *replay) acknowledgeNoise(t *testing.T, today int, pasted map[string]boo
 }
 
 func TestNoiseOverThreeWeeks(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	for seed := range meshtest.Seeds(2, 6) {
 		start := 1 + int(seed)
 		r := newNoisyReplay(t, start)

@@ -73,6 +73,9 @@ func (c forgottenCaller) needsPatch() bool {
 
 // The law: the edit that Next names breaks no request, and opens only what it says, in every environment.
 func TestAdviceDoesNoHarm(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip("no git program")
 	}

@@ -50,6 +50,9 @@ var (
 // TestCommentLaws checks on generated changes that no edit or environment hides a risk, that each statement is true when its
 // requests are traced again, that each line holds in each environment that it names, and that a comment is short.
 func TestCommentLaws(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	for seed := range meshtest.Seeds(8, 60) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			commitAll(t, generatedChange(seed, "")...)

@@ -69,6 +69,9 @@ func (m *growingMesh) apply(t *testing.T, r *result.Remedy) (isEdited bool) {
 }
 
 func TestRemediesKeepExistingHosts(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	applied := 0
 	for seed := range meshtest.Seeds(10, 100) {
 		rng := rand.New(rand.NewPCG(seed, 0))

@@ -239,6 +239,9 @@ func checkSidecarFix(t *testing.T, text string, withoutSidecar storeMesh) {
 }
 
 func TestShortReportOfSeveralEdits(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	base := newStore()
 	alone := map[storeEdit]*result.Diff{}
 	for _, e := range storeEdits {

@@ -160,6 +160,9 @@ func TestDiffOfEveryWorkloadKind(t *testing.T) {
 
 // TestBulkEditDoesNotHideTheCause labels more clients than the search tests. With 70 Services, it also exceeds the limit for probes.
 func TestBulkEditDoesNotHideTheCause(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	many := 10
 	if meshtest.Thorough() {
 		many = 70

@@ -76,6 +76,9 @@ func effectsOf(c *result.Change) []string {
 
 // The reference is the comparison of one edit, which needs no attribution.
 func TestEachCauseMakesItsChange(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	base := storeWithCards()
 	pairs := [][2]storeEdit{
 		{privateCards, cardsPool}, {privateCards, narrowSidecar}, {blockUnknown, narrowSidecar}, {idleTelemetry, knownOutage},

@@ -37,6 +37,9 @@ type pushedProxy struct {
 // TestDiffPushes compares the push of each change with istiod's, for the whole mesh and for single proxies.
 // Of the proxies that receive the same types, a quick run selects only the first.
 func TestDiffPushes(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	forEachPushRecording(t, func(t *testing.T, want pushRecording, base, head, version string) {
 		want.check(t, pushDiff(t, "--base", base, "--head", head, version))
 		isChecked := map[result.XDS[int]]bool{}

@@ -292,6 +292,9 @@ var everydayChanges = map[string]everydayChange{
 }
 
 func TestPatchWorksAndOpensNothingElse(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip("no git program")
 	}
@@ -354,6 +357,9 @@ func applyPatch(t *testing.T, patch string) {
 
 // The law: if a server has other clients, a patch lets the new one send no request that they cannot.
 func TestPatchGivesNoMoreThanOtherClientsHave(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip("no git program")
 	}

@@ -68,6 +68,9 @@ func diffManifests(t *testing.T, before, after string, args ...string) (status i
 }
 
 func TestSnapshotNeverHidesAFailure(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	breaking, seeds := 0, meshtest.Seeds(2, 18)
 	for seed := range seeds {
 		mesh, random := meshtest.NewRandom(seed), rand.New(rand.NewPCG(seed, 2))

@@ -30,6 +30,9 @@ func reportsByEnvironment(t *testing.T, flags string) map[string]*result.Diff {
 }
 
 func TestJointRunEqualsSingleRuns(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	text, err := os.ReadFile("../testdata/outages/mesh.yaml")
 	if err != nil {
 		t.Fatal(err)

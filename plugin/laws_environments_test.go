@@ -50,6 +50,9 @@ var lawEnvironments = []lawEnvironment{
 
 // Checking all environments gives the worst of the results of checking each alone, although it skips the unchanged ones.
 func TestAllEnvironmentsGiveTheWorstResult(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	names, bestFirst, seen := []string{"one", "two", "three"}, []int{passes, noVerdict, breaks}, map[int]bool{}
 	for seed := range meshtest.Seeds(12, 100) {
 		random := rand.New(rand.NewPCG(seed, 0))

@@ -50,6 +50,9 @@ func spelledChange(seed uint64, s spelling) (base, head string) {
 // The injector reads the label and the annotation alike, and istiod treats cluster.local and each alias as the mesh's trust domain
 // (Istio pkg/kube/inject/inject.go and pilot/pkg/security/trustdomain/bundle.go).
 func TestSpellingChangesNoVerdict(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	t.Chdir(t.TempDir())
 	seen := map[int]bool{}
 	for seed := range meshtest.Seeds(30, 300) {

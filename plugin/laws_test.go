@@ -196,6 +196,9 @@ var alarmingHeadline = regexp.MustCompile(`^(WARNING|FAILED|BREAKING|INCOMPLETE)
 //   - C: A working mesh has no lint error and no missing cluster, even without its workloads or Services.
 //   - D: A snapshot of the manifests gives their verdict, so it passes nothing that they block.
 func TestLaws(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	t.Chdir(t.TempDir())
 	for _, feature := range slices.Concat(lawFeatures, dependentFeatures) {
 		for _, part := range []meshPart{everything, noWorkloads, istioOnly} {

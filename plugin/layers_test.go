@@ -97,6 +97,9 @@ func repairsOtherLayer(t *testing.T, undivided string, files repository) bool {
 }
 
 func TestDivisionChangesNoReport(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	for seed := range meshtest.Seeds(6, 120) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 3))

@@ -21,6 +21,9 @@ var installationExtras = []string{
 
 // TestMissingObjectsCauseNoCrash deletes each object of an installation in turn.
 func TestMissingObjectsCauseNoCrash(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	installation := upgradeMesh{
 		installed: []string{"old", "new"}, running: "new", tags: map[string]string{"default": "old", "stable": "new"},
 		namespaceLabel: "istio.io/rev: stable", flag: "{name: SHARED_MESH_CONFIG, value: shared}",

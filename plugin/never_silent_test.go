@@ -69,6 +69,9 @@ var (
 
 // An edit that opens or breaks a route or policy gets a comment, fails or is INCOMPLETE. An unrelated edit gets no comment.
 func TestRiskyEditIsNeverSilent(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	for i, layout := range repotest.Layouts {
 		for j, place := range hidingPlaces {
 			t.Run(fmt.Sprint(layout, "/", place.name), func(t *testing.T) {

@@ -41,6 +41,9 @@ var istioResource = regexp.MustCompile(`kind: (\w+)\nmetadata: \{.*namespace: ([
 
 // The oracle is diff, which compares two complete predictions, and does not use the attribution.
 func TestScopeOfResourceEqualsItsDeletion(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	kinds := []string{
 		"DestinationRule", "VirtualService", "Gateway", "Sidecar", "ServiceEntry", "HTTPRoute", "EnvoyFilter", "AuthorizationPolicy",
 		"PeerAuthentication", "RequestAuthentication", "Telemetry",

@@ -94,6 +94,9 @@ func unusedServices(seed uint64) string {
 }
 
 func TestPlanOnRandomMeshes(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	followed := map[suggest.StepKind]int{}
 	for seed := range meshtest.Seeds(4, 24) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -140,6 +143,9 @@ func (f *planFollower) deployToFiles(step *suggest.PlanStep) {
 }
 
 func TestPlanInRepositories(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	idleServices := func(team *repotest.Team, random *rand.Rand) (documents []string) {
 		const template = "apiVersion: v1\nkind: Service\nmetadata:\n  name: %s-idle%d\nspec: {ports: [{name: http, port: 80}]}\n"
 		for i := range random.IntN(4) {

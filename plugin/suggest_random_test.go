@@ -15,6 +15,9 @@ import (
 
 // TestSuggestOnRandomMeshes follows the printed steps of each ranked change, and checks the result with diff.
 func TestSuggestOnRandomMeshes(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	applied := map[suggest.NoteKind]int{}
 	for seed := range meshtest.Seeds(3, 12) {
 		random, generated, settings := rand.New(rand.NewPCG(seed, 2)), meshtest.NewRandom(seed), ""

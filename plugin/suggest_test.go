@@ -75,6 +75,9 @@ spec:
 }
 
 func TestSuggestOnUnscopedMesh(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	if testing.Short() {
 		t.Skip("compares hundreds of proxies")
 	}

@@ -79,6 +79,9 @@ func TestRefusedRunSavesNoTraffic(t *testing.T) {
 }
 
 func TestLintAndCheckNameTheSamePairs(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	observedClient, host := regexp.MustCompile(`shop/w\d`), regexp.MustCompile(`s\d\.data\.svc\.cluster\.local`)
 	for seed := range meshtest.Seeds(2, 8) {
 		random := rand.New(rand.NewPCG(seed, 0))

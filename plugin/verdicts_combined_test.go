@@ -33,6 +33,9 @@ func TestUndeployedPolicyHidesNoUnknownOutcome(t *testing.T) {
 
 // No combination of features lets a harmful edit pass, or makes a harmless one fail.
 func TestCombinedFeaturesKeepTheVerdict(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	const edited, retired = "prod/chart/templates/vault.yaml", "prod/mesh/retired.yaml"
 	vault := appWithService("bank/vault")
 	route := func(fields string) string {

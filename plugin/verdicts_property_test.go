@@ -162,6 +162,9 @@ func checkHiddenVerdict(t *testing.T, whole repository, edit string, parts ...st
 
 // Hiding part of a mesh can turn a verdict into no verdict, but never into the opposite verdict, or into a lint error.
 func TestHiddenPartsNeverReverseAVerdict(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
 	parts, verdicts := slices.Sorted(maps.Keys(hiddenParts)), map[int]int{}
 	for _, part := range parts {
 		checkPartialLint(t, hiddenParts[part](wholeMesh(rand.New(rand.NewPCG(0, 41)))), "without "+part)
