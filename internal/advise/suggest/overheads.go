@@ -36,31 +36,60 @@ const (
 
 // addOverheads predicts the mesh that is left without each cause.
 func (a *advisor) addOverheads(left *audit.Computation) error {
-	if err := a.addOverhead(Overhead{Kind: LoggedRequests}, left, withoutAccessLogs(left.Mesh())); err != nil {
-		return err
-	}
-	declared, services := a.withProtocols(left)
-	return a.addOverhead(Overhead{Kind: UndeclaredProtocols, Services: services}, left, declared)
-}
-
-// addOverhead takes a nil snapshot if the mesh lacks the cause.
-func (a *advisor) addOverhead(o Overhead, left *audit.Computation, without *snapshot.Snapshot) error {
-	if without == nil {
-		return nil
-	}
 	if err := a.begin("measuring what is left"); err != nil {
 		return err
 	}
-	smaller, err := audit.Run(without, audit.Options{Brief: true, Sizes: true})
+	leftBytes := totalsOf(left).Bytes
+	isLarge := func(bytes int64) bool { return bytes > 0 && 10*bytes >= leftBytes }
+	add := func(o Overhead) {
+		if isLarge(o.Bytes) {
+			o.LeftBytes = leftBytes
+			a.report.Overheads = append(a.report.Overheads, o)
+		}
+	}
+	if quiet := withoutAccessLogs(left.Mesh()); quiet != nil { // only listeners have access logs
+		add(Overhead{Kind: LoggedRequests, Bytes: audit.ListenerBytesOf(left.Audit) - audit.ListenerBytes(quiet)})
+	}
+	declared, services := a.withProtocols(left)
+	if !isLarge(bytesFor(left, services)) {
+		return nil
+	}
+	smaller, err := audit.Run(declared, audit.Options{Brief: true, Sizes: true})
 	if err != nil {
 		return err
 	}
-	o.LeftBytes = totalsOf(left).Bytes
-	o.Bytes = o.LeftBytes - smaller.Mesh.Totals.Bytes
-	if o.Bytes > 0 && 10*o.Bytes >= o.LeftBytes {
-		a.report.Overheads = append(a.report.Overheads, o)
-	}
+	add(Overhead{Kind: UndeclaredProtocols, Services: services, Bytes: leftBytes - smaller.Mesh.Totals.Bytes})
 	return nil
+}
+
+// bytesFor returns the most that an edit of some Services can save: what their clients receive for them, and the inbound
+// configuration of their pods and waypoints. The names are "namespace/name".
+func bytesFor(c *audit.Computation, services []string) (bytes int64) {
+	isListed := map[string]bool{}
+	for _, name := range services {
+		isListed[name] = true
+	}
+	for i := range c.Audit.Services {
+		if svc := &c.Audit.Services[i]; isListed[svc.Ref.Namespace+"/"+svc.Ref.Name] {
+			bytes += svc.Total
+		}
+	}
+	isListedService := func(svc *mesh.Service) bool { return isListed[svc.Namespace+"/"+svc.Name] }
+	groups := sizesOf(c.Audit).groups
+	for _, view := range c.Mesh().Views {
+		for _, proxy := range view.Proxies {
+			group := groups[c.Audit.Find(proxy.Namespace, proxy.QualifiedName()).Group]
+			switch {
+			case slices.ContainsFunc(proxy.WaypointServices(), isListedService):
+				bytes += group.Bytes.Total
+			case slices.ContainsFunc(proxy.Targets, func(t mesh.ServiceTarget) bool { return isListedService(t.Service) }):
+				for _, r := range slices.Concat(group.Resources.LDS, group.Resources.CDS) {
+					bytes += r.Bytes
+				}
+			}
+		}
+	}
+	return bytes
 }
 
 // withoutAccessLogs returns nil if nothing configures access logs.

@@ -39,6 +39,7 @@ func (a *advisor) addPlan(proposed *proposer, check *dailyCheck) (*audit.Computa
 		p.add(noteStep(HideServices, note.Title, note), a.hidden)
 	}
 	a.hidden = nil
+	a.verifier.freeCaches()
 	for _, level := range slices.Compact([]Level{a.Per, PerWorkload}) {
 		if err := p.addSidecars(level); err != nil {
 			return nil, err

@@ -34,6 +34,12 @@ func newVerifier(r *invocation, ev *evidence) *verifier {
 	return v
 }
 
+// freeCaches makes room for the plan's predictions, which rarely need this verifier.
+func (v *verifier) freeCaches() {
+	v.outbound = outboundIndex{}
+	v.changedNetwork = nil
+}
+
 func networkOf(c *audit.Computation) *dataplane.Network {
 	n := dataplane.FromAudit(c.Mesh(), c.Audit)
 	n.IgnoreStartup() // a proxy that starts to fit its memory limit is no reason to reject a change

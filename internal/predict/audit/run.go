@@ -26,6 +26,7 @@ type run struct {
 	sameInbound [][]*batch                  // of each view of a mesh whose edits keep edits.InboundCache; nil: none
 	earlier     []xds.Earlier               // for each view; nil if no resources can be copied
 	relocate    func(result.Ref) result.Ref // see xds.Earlier
+	kept        *keptScopes                 // nil if all scopes are computed
 
 	// listObjects fills in the audit's objects, or waits until that is done.
 	listObjects func() error
@@ -87,19 +88,20 @@ func (r *run) all() (*Computation, error) {
 	c := &Computation{revision: r.revision, Audit: r.out, mesh: r.mesh, options: r.o}
 	done := 0
 	for i, view := range r.mesh.Views {
-		batches := chosenBatches(view, r.chosen[i], r.earlier != nil && r.earlier[i].KeepsClusters())
+		batches := chosenBatches(view, r.kept.toCompute(r.chosen[i]), r.earlier != nil && r.earlier[i].KeepsClusters())
 		prepare(view, batches, &r.o)
 		r.reuse(i, batches)
 		project(batches, func(n int) { r.progress(done + n) })
 		if err := r.listObjects(); err != nil {
 			return nil, err
 		}
+		c.keep(batches)
+		batches = r.kept.merge(i, batches, r.chosen[i])
 		first := len(r.out.Groups)
 		r.addBatches(view, batches)
 		r.addAmbient(view, first)
 		r.out.Gaps = append(r.out.Gaps, batches[0].builder.SizeGaps(r.chosen[i])...)
 		c.batches = append(c.batches, batches)
-		c.keep(batches)
 		done += len(r.chosen[i])
 	}
 	r.finish(r.mesh)

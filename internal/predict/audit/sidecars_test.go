@@ -1,11 +1,14 @@
 package audit_test
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"testing"
 
+	gocmp "github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 	networking "istio.io/api/networking/v1alpha3"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -41,6 +44,78 @@ func TestChangeOfSidecarsEqualsCompleteBuild(t *testing.T) {
 			head.Slices = nil
 			head.AuthorizationPolicies = nil
 			checkChangeWith(t, name+", with other edits", base, head, withoutObjects)
+		}
+	}
+}
+
+// Each step edits the Sidecar of one more namespace, and starts from the last step's computation.
+func TestSizesAfterSomeSidecarsEqualCompleteBuild(t *testing.T) {
+	options := audit.Options{Brief: true, Sizes: true, Parts: true, Digests: true}
+	withoutReasons := []gocmp.Option{gocmp.AllowUnexported(result.Ref{}), cmpopts.IgnoreFields(result.Resource{}, "Because"), skipEqual}
+	shared := 0
+	for seed := range meshtest.Seeds(4, 40) {
+		for i, snap := range meshtest.Load(t, meshtest.NewRandom(seed).String(), meshtest.Teams(seed, 1)[0]) {
+			before, err := audit.Compute(snap, options)
+			if err != nil {
+				t.Fatal(err)
+			}
+			narrow := withNarrowSidecars(snap).Sidecars
+			for _, sidecar := range narrow[:min(4, len(narrow))] {
+				snap = withOnlySidecar(snap, sidecar)
+				after, err := before.Change(snap, nil)
+				if err != nil {
+					t.Fatal(err)
+				}
+				want, err := audit.Run(snap, options)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if diff := gocmp.Diff(want, after.Audit, withoutReasons...); diff != "" {
+					t.Fatalf("seed %d, mesh %d, namespace %s (-computed +changed):\n%.3000s", seed, i, sidecar.Namespace, diff)
+				}
+				shared += sharedListeners(before.Audit, after.Audit)
+				before = after
+			}
+		}
+	}
+	if shared == 0 {
+		t.Error("no scope was kept")
+	}
+}
+
+// withOnlySidecar replaces the Sidecars of one namespace.
+func withOnlySidecar(snap *snapshot.Snapshot, s snapshot.Config[*networking.Sidecar]) *snapshot.Snapshot {
+	out := *snap
+	out.Sidecars = slices.DeleteFunc(slices.Clone(snap.Sidecars), func(other snapshot.Config[*networking.Sidecar]) bool {
+		return other.Namespace == s.Namespace
+	})
+	out.Sidecars = append(out.Sidecars, s)
+	slices.SortStableFunc(out.Sidecars, func(x, y snapshot.Config[*networking.Sidecar]) int { return cmp.Compare(x.Namespace, y.Namespace) })
+	return &out
+}
+
+// sharedListeners counts the scopes that have the same list of listeners in both audits.
+func sharedListeners(before, after *result.Audit) (count int) {
+	for _, s := range after.Scopes {
+		isSame := func(old result.Scope) bool { return xdslist.KeyOf(old.Resources.LDS) == xdslist.KeyOf(s.Resources.LDS) }
+		if len(s.Resources.LDS) > 0 && slices.ContainsFunc(before.Scopes, isSame) {
+			count++
+		}
+	}
+	return count
+}
+
+func TestListenerBytesEqualThoseOfCompleteBuild(t *testing.T) {
+	for seed := range meshtest.Seeds(4, 40) {
+		meshes := meshtest.Load(t, meshtest.NewRandom(seed).String(), meshtest.NewRandomAmbient(seed).String(), meshtest.Teams(seed, 1)[0])
+		for i, snap := range meshes {
+			complete, err := audit.Run(snap, audit.Options{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got, want := audit.ListenerBytes(snap), audit.ListenerBytesOf(complete); got != want {
+				t.Errorf("seed %d, mesh %d: got %d bytes, want %d", seed, i, got, want)
+			}
 		}
 	}
 }

@@ -104,7 +104,7 @@ type earlierRoutes struct {
 // copyEarlier starts a scope with the resources that it can take from the earlier prediction, if there is one.
 func (b *Builder) copyEarlier(members *scopeMembers) {
 	s, e := members.scope, b.earlier
-	sh := &shared{common: b.common(s, members.proxies[0])}
+	sh := &shared{common: b.common(s, members.proxies[0]), omitsRoutes: b.listenersOnly}
 	members.shared, members.inbound = sh, make([]*result.Resources, len(members.proxies))
 	if e == nil {
 		return

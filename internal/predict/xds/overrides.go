@@ -19,6 +19,9 @@ type builtClusters struct {
 
 // outboundClusters starts from the last scope that differs only in its overrides, and rebuilds the hosts that either overrides.
 func (b *Builder) outboundClusters(s *scope.Scope, p *mesh.Proxy) (clusters, endpoints []*result.Resource) {
+	if b.listenersOnly {
+		return nil, nil
+	}
 	if b.run.ExclusionsOnly {
 		return b.clusters.Outbound(s, p), nil
 	}

@@ -218,11 +218,18 @@ func (sh *shared) useClusters() {
 // addRouting adds the outbound resources other than clusters and load assignments.
 func (b *Builder) addRouting(sh *shared, s *scope.Scope, p *mesh.Proxy) {
 	gaps := len(b.run.Gaps)
+	b.addNameTable(sh, s, p)
+	b.shareRouting(sh, s, p)
+	sh.hasGaps = sh.hasGaps || len(b.run.Gaps) > gaps
+}
+
+func (b *Builder) addNameTable(sh *shared, s *scope.Scope, p *mesh.Proxy) {
+	if b.listenersOnly {
+		return
+	}
 	if nds := b.clusters.NameTable(s, p); nds != nil {
 		sh.use("nds", b.listOf(s, []*result.Resource{nds}))
 	}
-	b.shareRouting(sh, s, p)
-	sh.hasGaps = sh.hasGaps || len(b.run.Gaps) > gaps
 }
 
 // RecordRouting builds only a proxy's outbound listeners and routes, for the recorder's sake.

@@ -108,6 +108,7 @@ func (b *Builder) newWorker() *Builder {
 	w.run.Brief, w.run.Digests, w.run.Retain, w.run.Pool = b.run.Brief, b.run.Digests, b.run.Retain, b.run.Pool
 	w.run.Attribute = b.run.Attribute
 	w.run.Only = b.run.Only
+	w.listenersOnly = b.listenersOnly
 	w.ShareWith(b)
 	w.ReuseInbound(b)
 	return w
