@@ -40,9 +40,8 @@ func (a *advisor) addOverheads(left *audit.Computation) error {
 		return err
 	}
 	leftBytes := totalsOf(left).Bytes
-	isLarge := func(bytes int64) bool { return bytes > 0 && 10*bytes >= leftBytes }
 	add := func(o Overhead) {
-		if isLarge(o.Bytes) {
+		if o.Bytes > 0 && 10*o.Bytes >= leftBytes {
 			o.LeftBytes = leftBytes
 			a.report.Overheads = append(a.report.Overheads, o)
 		}
@@ -51,7 +50,7 @@ func (a *advisor) addOverheads(left *audit.Computation) error {
 		add(Overhead{Kind: LoggedRequests, Bytes: audit.ListenerBytesOf(left.Audit) - audit.ListenerBytes(quiet)})
 	}
 	declared, services := a.withProtocols(left)
-	if !isLarge(bytesFor(left, services)) {
+	if declared == nil {
 		return nil
 	}
 	smaller, err := audit.Run(declared, audit.Options{Brief: true, Sizes: true})
@@ -60,36 +59,6 @@ func (a *advisor) addOverheads(left *audit.Computation) error {
 	}
 	add(Overhead{Kind: UndeclaredProtocols, Services: services, Bytes: leftBytes - smaller.Mesh.Totals.Bytes})
 	return nil
-}
-
-// bytesFor returns the most that an edit of some Services can save: what their clients receive for them, and the inbound
-// configuration of their pods and waypoints. The names are "namespace/name".
-func bytesFor(c *audit.Computation, services []string) (bytes int64) {
-	isListed := map[string]bool{}
-	for _, name := range services {
-		isListed[name] = true
-	}
-	for i := range c.Audit.Services {
-		if svc := &c.Audit.Services[i]; isListed[svc.Ref.Namespace+"/"+svc.Ref.Name] {
-			bytes += svc.Total
-		}
-	}
-	isListedService := func(svc *mesh.Service) bool { return isListed[svc.Namespace+"/"+svc.Name] }
-	groups := sizesOf(c.Audit).groups
-	for _, view := range c.Mesh().Views {
-		for _, proxy := range view.Proxies {
-			group := groups[c.Audit.Find(proxy.Namespace, proxy.QualifiedName()).Group]
-			switch {
-			case slices.ContainsFunc(proxy.WaypointServices(), isListedService):
-				bytes += group.Bytes.Total
-			case slices.ContainsFunc(proxy.Targets, func(t mesh.ServiceTarget) bool { return isListedService(t.Service) }):
-				for _, r := range slices.Concat(group.Resources.LDS, group.Resources.CDS) {
-					bytes += r.Bytes
-				}
-			}
-		}
-	}
-	return bytes
 }
 
 // withoutAccessLogs returns nil if nothing configures access logs.

@@ -37,9 +37,9 @@ func (a *advisor) addPlan(proposed *proposer, check *dailyCheck) (*audit.Computa
 	p.plan = &SavingsPlan{Now: totalsOf(a.current), Steps: []PlanStep{}, KeptImports: []KeptImports{}}
 	if note := a.report.HidingNote(); note != nil && p.isLarge(p.savedBy(a.hidden)) {
 		p.add(noteStep(HideServices, note.Title, note), a.hidden)
+		proposed.predictFrom(a.current) // frees a prediction that only the HTML report needs now
 	}
 	a.hidden = nil
-	a.verifier.freeCaches()
 	for _, level := range slices.Compact([]Level{a.Per, PerWorkload}) {
 		if err := p.addSidecars(level); err != nil {
 			return nil, err
@@ -66,6 +66,9 @@ func (p *planner) isLarge(saved int64) bool {
 }
 
 func (p *planner) add(s PlanStep, after *audit.Computation) {
+	if len(p.plan.Steps) == 0 {
+		p.verifier.freeCaches()
+	}
 	s.Left = totalsOf(after)
 	p.plan.Steps = append(p.plan.Steps, s)
 	p.left = after
@@ -193,6 +196,9 @@ func (p *planner) meshWith(sidecars *proposer) (*audit.Computation, error) {
 		return p.left, nil
 	}
 	if len(r.NewLogSettings()) == 0 {
+		if sidecars.Per == PerWorkload && sidecars.sameSizes != nil { // no later step drafts Sidecars
+			return sidecars.sameSizes, nil
+		}
 		return r.applied()
 	}
 	snap, err := newAdvisor(sidecars).withAccessLogs(r.NewLogSettings())

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/mesh-audit/mesh-audit/internal/predict/audit"
+	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 )
 
 // proposer turns drafts into verified and measured proposals.
@@ -16,6 +17,8 @@ type proposer struct {
 	earlier  earlierFailures
 	// isCorrected is true once tracing has rejected a draft, or has added a host to one.
 	isCorrected bool
+	// sameSizes has the proposals, and more Sidecars for idle pods. It can be nil.
+	sameSizes *audit.Computation
 }
 
 func newProposer(r *invocation, ev *evidence, omitted omissions) *proposer {
@@ -70,14 +73,38 @@ func (p *proposer) proposeSidecars(depth verification) error {
 	if err := p.chooseDeliverable(p.measure(p.verified, applied.Audit)); err != nil {
 		return err
 	}
-	p.report.applied = sync.OnceValues(func() (*audit.Computation, error) {
-		if len(p.report.Proposals) == len(drafts) {
-			return applied, nil
-		}
-		config := withSidecars(p.config(), p.report.proposedSidecars())
-		return p.current.Change(p.snap.WithCluster(p.home.RemoteName(), config), nil)
-	})
+	p.keepPrediction(applied, drafts)
 	return nil
+}
+
+// keepPrediction takes the mesh with some drafts, of which the report can have fewer.
+func (p *proposer) keepPrediction(withDrafts *audit.Computation, drafts []*draft) {
+	if len(p.report.Proposals) == len(drafts) {
+		p.report.applied = func() (*audit.Computation, error) { return withDrafts, nil }
+		return
+	}
+	p.predictFrom(withDrafts)
+	isProposed := map[snapshot.Key]bool{}
+	for _, s := range p.report.proposedSidecars() {
+		isProposed[s.Key()] = true
+	}
+	if !slices.ContainsFunc(drafts, func(d *draft) bool { return !isProposed[d.sidecar.Key()] && !d.splitsOnlyIdlePods() }) {
+		p.sameSizes = withDrafts
+	}
+}
+
+// predictFrom makes the report predict its proposals on first use, starting from a mesh that differs only in its Sidecars.
+func (p *proposer) predictFrom(similar *audit.Computation) {
+	p.sameSizes = nil
+	p.report.applied = sync.OnceValues(func() (*audit.Computation, error) {
+		config := withSidecars(p.config(), p.report.proposedSidecars())
+		return similar.Change(p.snap.WithCluster(p.home.RemoteName(), config), nil)
+	})
+}
+
+// splitsOnlyIdlePods reports a draft that changes no running proxy. A namespace's first Sidecar can change its gateways (TRAP-3).
+func (d *draft) splitsOnlyIdlePods() bool {
+	return d.isSplit() && d.target.applied != nil && d.runningProxy() == nil
 }
 
 // traceRequests rejects the drafts that change a known request, and returns diff's objections.

@@ -34,10 +34,12 @@ func newVerifier(r *invocation, ev *evidence) *verifier {
 	return v
 }
 
-// freeCaches makes room for the plan's predictions, which rarely need this verifier.
+// freeCaches makes room for the plan's later steps, which have their own verifiers.
 func (v *verifier) freeCaches() {
 	v.outbound = outboundIndex{}
 	v.changedNetwork = nil
+	v.network = networkOf(v.current)
+	v.base = v.newAuditedModel(v.current)
 }
 
 func networkOf(c *audit.Computation) *dataplane.Network {
