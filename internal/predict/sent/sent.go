@@ -142,6 +142,9 @@ func Part(whole proto.Message, part *string) proto.Message {
 				return chain
 			}
 		}
+		if chain := m.GetDefaultFilterChain(); chain != nil && *part == "default" { // see package chainparts
+			return chain
+		}
 	case *routev3.RouteConfiguration:
 		for _, vh := range m.GetVirtualHosts() {
 			if vh.GetName() == *part {
