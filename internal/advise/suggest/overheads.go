@@ -91,7 +91,8 @@ func (a *advisor) withProtocols(left *audit.Computation) (_ *snapshot.Snapshot, 
 	for i := range largest {
 		ref := largest[i].Ref
 		written, services := snapshot.Find(snap.Services, inventory.KeyOf(ref)), a.servicesOf(ref)
-		if written != nil && len(services) > 0 && !written.Placeholder() && a.declareLikelyProtocols(written, services[0]) {
+		isWritten := written != nil && !written.Placeholder()
+		if isWritten && len(services) > 0 && a.declareLikelyProtocols(written, services[0]) {
 			names = append(names, ref.Namespace+"/"+ref.Name)
 		}
 	}
