@@ -291,7 +291,7 @@ func (c *completer) autoscaleRollouts() {
 			continue
 		}
 		kind, _, _ := strings.Cut(o.Provenance.Manifest.Kind, ".")
-		if minimum := c.minimum[target{kind, set.Namespace, o.Provenance.Manifest.Name}]; minimum > ptr.Deref(set.Spec.Replicas, 0) {
+		if minimum := c.minimum[target{kind, set.Namespace, o.Provenance.Manifest.Name}]; scalesUp(set.Spec.Replicas, minimum) {
 			set.Spec.Replicas = &minimum
 		}
 	}
@@ -300,8 +300,17 @@ func (c *completer) autoscaleRollouts() {
 // replicas tells how many Pods a workload runs: the HPA's minimum, else its own number.
 func (c *completer) replicas(kind string, meta metav1.ObjectMeta, written *int32) int {
 	n := ptr.Deref(written, 1)
-	if minimum, ok := c.minimum[target{kind, meta.Namespace, meta.Name}]; ok && (written == nil || minimum > n) {
+	if minimum, ok := c.minimum[target{kind, meta.Namespace, meta.Name}]; ok && (written == nil || scalesUp(written, minimum)) {
 		n = minimum
 	}
 	return int(max(0, n))
+}
+
+// scalesUp reports whether an HPA raises a workload to its minimum.
+// Zero replicas disable the HPA (Kubernetes pkg/controller/podautoscaler/horizontal.go).
+func scalesUp(written *int32, minimum int32) bool {
+	if written == nil {
+		return minimum > 0
+	}
+	return *written > 0 && minimum > *written
 }

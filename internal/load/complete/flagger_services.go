@@ -41,6 +41,9 @@ func (c *completer) primaryOf(of object, canary *canaryWorkloads) []object {
 	switch w := of.(type) {
 	case *appsv1.Deployment:
 		d := &appsv1.Deployment{TypeMeta: w.TypeMeta, Spec: *w.Spec.DeepCopy()}
+		if d.Spec.Replicas != nil && *d.Spec.Replicas == 0 { // Flagger copies only a positive number (pkg/canary/deployment_controller.go)
+			d.Spec.Replicas = nil
+		}
 		primary, selector, pod = d, d.Spec.Selector, &d.Spec.Template
 	case *appsv1.DaemonSet:
 		d := &appsv1.DaemonSet{TypeMeta: w.TypeMeta, Spec: *w.Spec.DeepCopy()}

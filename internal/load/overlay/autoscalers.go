@@ -68,7 +68,7 @@ func (s scaling) podCount(workload snapshot.Key, written *int32, running int) in
 		return pods
 	}
 	isSuspended := count == 0 && scaler.Kind != "ScaledObject" // Kubernetes does not autoscale from 0 replicas
-	if isSuspended && s.before[workload] == scaler {
+	if isSuspended && (written != nil || s.before[workload] == scaler) {
 		return 0
 	}
 	least, most := scaler.Least, scaler.Most
