@@ -37,6 +37,7 @@ func (c *DocumentCache) reuse(t *parsedText, d document, from origin, isRepeated
 		return
 	}
 	from.at, from.namespace, from.linesBefore = nil, t.namespace, 0
+	from.template = result.Source{}
 	key, start, keepsObjects := documentKey{sha256.Sum256(d.text), from, t.whole, t.at != nil}, t.source(d.line), !c.sealed || isRepeated
 	entry, found := c.documents.LoadAndDelete(key)
 	switch cached, _ := entry.(cachedDocument); {

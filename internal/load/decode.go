@@ -27,6 +27,7 @@ const maxListDepth = 4
 type parsed struct {
 	file, namespace string
 	at              *result.Source // that all of it is told to stand at; nil: where it does
+	templateSource  result.Source  // see source.Document.Template
 	whole           bool           // keep all of each object
 
 	objects        []Object
@@ -411,10 +412,15 @@ func (out *parsed) note(ref result.Ref, line int, p *problem, kept bool) {
 	if p.line > 0 {
 		line = p.line
 	}
+	at, text := out.source(line), p.text
+	if out.at != nil && p.inTemplate != "" {
+		at = cmp.Or(out.templateSource, at)
+		text = p.inTemplate
+	}
 	out.diagnostics = append(out.diagnostics, result.Diagnostic{
-		Source: out.source(line),
+		Source: at,
 		Object: ref,
-		Text:   withoutPattern(snapshot.NewMasker().Scrub(p.text)),
+		Text:   withoutPattern(snapshot.NewMasker().Scrub(text)),
 		Kept:   kept,
 	})
 }

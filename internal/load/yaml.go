@@ -18,6 +18,8 @@ type problem struct {
 	text string
 
 	unknownField string // its path, if that is the problem
+	// inTemplate is set for a fault of a template, rather than of its values. It replaces text, because rendered lines are in no file.
+	inTemplate string
 }
 
 func (p *problem) Error() string { return p.text }
@@ -239,7 +241,9 @@ func (e *encoder) pairs(n *yaml.Node) ([]pair, *problem) {
 		}
 		if at, dup := seen[key]; dup {
 			if len(e.warnings) < maxWarnings {
-				e.warnings = append(e.warnings, *problemf(k.Line, "key %q is already set on line %d; the last value is used", key, pairs[at].line))
+				warning := problemf(k.Line, "key %q is already set on line %d; the last value is used", key, pairs[at].line)
+				warning.inTemplate = fmt.Sprintf("key %q is repeated; the last value is used", key)
+				e.warnings = append(e.warnings, *warning)
 			}
 			pairs[at] = pair{key, k.Line, v}
 			continue

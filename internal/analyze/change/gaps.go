@@ -16,8 +16,8 @@ var limitMessages = map[reach.Limit]string{
 	reach.TooManyAlternatives: "not all requests to %s were checked: a regular expression has too many alternatives",
 	reach.IrreversibleRewrite: "not all requests to %s were checked: a route rewrites paths with a regular expression, " +
 		"and mesh-audit could not generate a test request for every rewritten path",
-	reach.UnobtainableToken: "a policy for %s requires a JWT, but no RequestAuthentication accepts such a token. " +
-		"mesh-audit assumes that clients have a valid JWT",
+	reach.UnobtainableToken: "a policy requires a JWT for some requests to %s, but no analyzed RequestAuthentication accepts such a token. " +
+		"mesh-audit assumes that those requests have a valid JWT",
 }
 
 // searchGaps describes the limits that the search reached. A truncated search must not pass a gate.

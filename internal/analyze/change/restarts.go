@@ -79,6 +79,9 @@ func keepsRunning(base, head *snapshot.Snapshot, old, pod *snapshot.Pod) bool {
 		return true
 	case pod.Assumed && old.Assumed:
 		key := inventory.WorkloadOf(pod)
+		if key != inventory.WorkloadOf(old) { // the pods of a Deployment and of a Rollout can have the same synthesized names
+			return false
+		}
 		was, is := base.FindWorkload(key), head.FindWorkload(key)
 		return was == nil || is == nil || was.Written == is.Written
 	case old.Proxy == nil || pod.Proxy == nil:

@@ -1,12 +1,14 @@
 package complete
 
 import (
+	"fmt"
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/resource/snapshot"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
@@ -69,6 +71,29 @@ func (c *completer) delivery() {
 		}
 		if len(c.read.Objects) > before {
 			c.delivered++
+			c.noteMisplacedRoute(w, have)
+		}
+	}
+}
+
+// noteMisplacedRoute states the assumption for a Rollout whose VirtualService the input has only in another namespace.
+// The name is NAME or NAME.NAMESPACE (argo-rollouts utils/istio/istio.go).
+func (c *completer) noteMisplacedRoute(rollout item[*unstructured.Unstructured], have map[target]int) {
+	name, _, _ := unstructured.NestedString(rollout.obj.Object,
+		"spec", "strategy", "canary", "trafficRouting", "istio", "virtualService", "name")
+	namespace := rollout.obj.GetNamespace()
+	if _, found := have[target{"VirtualService", namespace, name}]; found || name == "" {
+		return
+	}
+	for _, o := range c.read.Objects {
+		if route := targetOf(o); route.kind == "VirtualService" && route.name == name {
+			c.read.Gaps = append(c.read.Gaps, result.Gap{
+				Kind: result.Assumed, Counted: true,
+				Object: result.Ref{Kind: effect.Rollout, Namespace: namespace, Name: rollout.obj.GetName(), Source: rollout.source},
+				Text: fmt.Sprintf("VirtualService %s/%s is not in the input. It is assumed to exist, because the Rollout cannot start "+
+					"without it. To refer to the VirtualService in namespace %s, use the name %[2]s.%[3]s.", namespace, name, route.namespace),
+			})
+			return
 		}
 	}
 }

@@ -48,7 +48,8 @@ func (c *comparison) useLastValidVersions(ctx context.Context) error {
 		}
 		c.baseRead = earlier
 		c.repairs = []result.Warning{{Source: result.Source{File: names[0]}, Text: fmt.Sprintf(
-			"The change repairs %s. It was compared with the last valid version, from before commit %.8s.", strings.Join(names, ", "), commit)}}
+			"The base revision is invalid because of %s. The comparison starts from the last valid version, from before commit %.8s, "+
+				"so it includes the edits since then.", strings.Join(names, ", "), commit)}}
 		c.headRead, err = c.reread(ctx, head, head.tree)
 		return err
 	}

@@ -25,6 +25,9 @@ func inferredIndexes(revisions ...Input) []*index {
 	}
 	values := hostValues{}
 	for i, x := range indexes {
+		if i == 0 { // so that a change that removes postBuild still changes a host
+			values.pairUnset(x)
+		}
 		values.infer(x)
 		if i > 0 {
 			x.files.Gaps = append(x.files.Gaps, values.replacedHostGaps(indexes[i-1].files, x.files)...)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	networkingv1 "istio.io/client-go/pkg/apis/networking/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
@@ -96,6 +97,18 @@ func declaredHosts(files *load.Result) map[snapshot.Key][]string {
 		hosts[keyOf(o.Obj)] = list
 	}
 	return hosts
+}
+
+// pairUnset gives a variable that nothing substitutes the placeholder that it has in other hosts.
+func (v hostValues) pairUnset(x *index) {
+	hosts := slices.Concat(slices.Collect(maps.Values(declaredHosts(x.files)))...)
+	names := sets.New(hostVariable.FindAllString(strings.Join(hosts, " "), -1)...)
+	for name := range names {
+		if rest, isUnset := strings.CutPrefix(name, "var-unset-"); isUnset && names.Has("var-"+rest) {
+			v[name] = "var-" + rest
+			v[v[name]] = v[name]
+		}
+	}
 }
 
 // infer adds values for the route hosts that match no host of their Gateways, and then fixes all placeholders of the revision.

@@ -154,6 +154,7 @@ func (s *step) attributeChanges(r *release.Release, current *renderedChart, docs
 	}
 	for i := range docs {
 		if id := idOf(docs[i]); !bytes.Equal(base.resources[id], current.resources[id]) {
+			docs[i].Template = docs[i].Source
 			docs[i].Source = locate(id)
 		}
 	}

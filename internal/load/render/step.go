@@ -58,6 +58,7 @@ type step struct {
 	charts          []*renderedChart
 	unevaluated     []Unanalyzed        // see dependsOn
 	templateOutput  map[string][][]byte // the resources of each template, by file name
+	failedTemplates []string            // see helm.TemplateError.Invalid
 	valuesFiles     fileDigests         // that are not applied to the chart; nil if none were looked for
 	valuesTexts     map[string][]byte   // by file name
 	helmfiles       []helmfileChoice

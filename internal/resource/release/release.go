@@ -54,6 +54,8 @@ type Release struct {
 	DownloadFailed bool
 	// Invalid reports that the release's chart or values could not be read. Values are then those of the base revision, if it has any.
 	Invalid bool
+	// IsSubchart reports that Chart is a missing dependency of the release's own chart. Snapshots do not store it.
+	IsSubchart bool
 	// Partial reports that the whole chart is available, and that only some of its templates failed.
 	Partial bool
 	// OmitsRoutes and OmitsBackends report that the templates that were not rendered define routes or policies,

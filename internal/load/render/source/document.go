@@ -36,6 +36,8 @@ type Document struct {
 	ID
 	Text   []byte
 	Source result.Source // the location that the user edits
+	// Template is the location of a chart's template, if Source points to the edited values instead.
+	Template result.Source
 	// Verbatim reports that Text appears in the file exactly as it is, starting at Source.Line.
 	Verbatim bool
 	Guessed  bool // rendered with a chart's default values or with placeholders
