@@ -261,3 +261,12 @@ func TestAccessRowNamesOnlyItsOwnClients(t *testing.T) {
 	comment := commentFor(t, openMesh, openMesh+stockPolicy(ruleFor("web", "methods: [GET]")))
 	expectText(t, comment, `from shop/web: now only GET`, `from data/stock: all access lost`)
 }
+
+func TestFileInNoEnvironmentNamesNone(t *testing.T) {
+	base := repository{
+		".mesh-audit.yaml": "fail-on: [lost]\nenvironments: {prod: {filename: [prod]}, staging: {filename: [staging]}}\n",
+		"prod/mesh.yaml":   openMesh, "staging/mesh.yaml": openMesh,
+	}
+	commitAll(t, base, base.with(repository{"extra/kustomization.yaml": "resources: []\n"}))
+	expectText(t, lastCommitReport(t, "markdown"), `Warning:\*\* Changed, but in no environment`, `!mesh-audit: prod`)
+}

@@ -71,6 +71,8 @@ type changeFinding struct {
 	lacksClients bool // nothing shows that its requests are sent
 	isAcceptable bool // the author probably has nothing to correct
 
+	isOfRepository bool // a note that concerns no environment
+
 	// What a problem covers, and the notes therefore omit.
 	lint              []*result.Finding
 	statesGrowth      bool
@@ -122,7 +124,7 @@ func listFindings(d *result.Diff, namesAllCauses bool) *findingList {
 		if len(problems) == 0 {
 			problems = append(problems, v.outcome(notes, len(environments) == 1))
 		}
-		if !problems[0].isNoDifference() || len(notes) > 0 {
+		if !problems[0].isNoDifference() || slices.ContainsFunc(notes, func(f *changeFinding) bool { return !f.isOfRepository }) {
 			l.differing = append(l.differing, v.Environment)
 		}
 		for _, f := range slices.Concat(problems, notes) {

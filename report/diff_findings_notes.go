@@ -10,6 +10,7 @@ import (
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/resource/livecluster"
 	"github.com/mesh-audit/mesh-audit/internal/results/effect"
+	"github.com/mesh-audit/mesh-audit/internal/results/reason"
 )
 
 // reviewNotes returns what a reviewer should know about one environment, apart from its problems.
@@ -159,6 +160,8 @@ func (v *diffView) warningNotes() (notes []*changeFinding) {
 			note.label = ""
 			note.text = strings.TrimSuffix(w.Text, ".") // its location can follow
 			note.isAlert = true
+		case w.Code == reason.OutsideFilesCode:
+			note.isOfRepository = true
 		case w.Code != "": // it names its resource
 			note.places = nil
 			note.subjects = []string{v.nameAt(w.Source)}

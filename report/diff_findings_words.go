@@ -60,7 +60,7 @@ func (f *changeFinding) sentence() string {
 
 // prefix names the environments of a headline, unless the report has only one.
 func (l *findingList) prefix(f *changeFinding) string {
-	if len(l.views) == 1 {
+	if len(l.views) == 1 || f.isOfRepository {
 		return ""
 	}
 	return listText(f.environments, namedEnvironments) + ": "

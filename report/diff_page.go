@@ -48,6 +48,7 @@ func (l *findingList) leadWithRisk() {
 	risk := l.notes[0]
 	l.notes = l.notes[1:]
 	heading := &changeFinding{kind: outcomeFinding, label: warningLabel, environments: risk.environments, view: risk.view}
+	heading.isOfRepository = risk.isOfRepository
 	heading.text = risk.noteSentence()
 	if risk.label != "" && risk.label != plainWarningLabel {
 		heading.text = risk.label + " " + heading.text

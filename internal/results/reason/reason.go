@@ -23,6 +23,9 @@ const (
 	ProxiesRemovedCode   result.GapCode = "proxies-removed"
 )
 
+// OutsideFilesCode marks the warning about changed files in no environment. Only the first environment's report has it.
+const OutsideFilesCode result.WarningCode = "outside-files"
+
 // LacksProxies reports whether a code is that of a comparison without proxies on both sides.
 func LacksProxies(code result.GapCode) bool {
 	return code == NoProxiesCode || code == ProxiesRemovedCode
