@@ -186,7 +186,8 @@ func TestDiffMeaning(t *testing.T) {
 		"a policy that allows nothing": {
 			head: edit{add: "apiVersion: security.istio.io/v1\nkind: AuthorizationPolicy\nmetadata: {name: nothing, namespace: books}\nspec: {}\n"}, lost: true,
 			want: []string{
-				`requests to books\.example\.com/productpage \(via a gateway\) and 5 more hosts will fail`, // 4 services, one of them by two names at the gateway
+				// 4 services, one of them by two names at the gateway
+				`requests to books\.example\.com/productpage \(via a gateway\) and 5 more hosts will fail`,
 				`GET http://details\.books\S+ from \S+ and 6 others routed to details\S+ → 403 because AuthorizationPolicy ` +
 					`books/nothing \(\S+\) added`,
 			},
