@@ -29,7 +29,7 @@ func (dr *drafter) inheritanceOf(t *target) *inheritance {
 	if len(in.used) == 0 {
 		return in
 	}
-	retired := sets.KeySet(in.used)
+	retired := sets.KeySet(in.used).Delete(absentWorkload)
 	for _, other := range dr.targets {
 		if other.namespace != t.namespace {
 			continue
@@ -68,7 +68,11 @@ func (dr *drafter) earlierNeeds(d *draft) needs {
 	t, earlier := d.target, newHostEvidence()
 	in := dr.inheritanceOf(t)
 	for _, c := range d.clients {
-		for host := range in.used[c.originName()] {
+		used, isKnown := in.used[c.originName()]
+		if !isKnown {
+			used = in.used[absentWorkload]
+		}
+		for host := range used {
 			earlier.related.add(t.withDomain(host), "observed earlier")
 		}
 	}

@@ -29,6 +29,8 @@ const (
 	usesSuffix         = " uses"
 	// anyWorkload is the name for traffic data that identifies only the namespace.
 	anyWorkload = "any workload"
+	// absentWorkload is the name for all clients that are not in the input. A workload that appears later might be one of them.
+	absentWorkload = "an absent workload"
 	// maxOriginsBytes leaves room for kubectl's copy of the manifest. Kubernetes limits an object's annotations to 256 KiB in total.
 	maxOriginsBytes = 64 << 10
 )
@@ -40,6 +42,8 @@ func parseOrigins(text string) origins {
 		label, list, hasLabel := strings.Cut(strings.TrimSpace(line), ":")
 		name, isWorkload := strings.CutSuffix(label, usesSuffix)
 		switch {
+		case strings.Contains(list, ":"): // a tool has folded several lines into one
+			return parseOrigins("")
 		case hasLabel && label == generatedLabelText:
 			o.generated.Insert(strings.Fields(list)...)
 		case hasLabel && isWorkload:
@@ -90,7 +94,7 @@ func (c *client) originName() string {
 
 // originsText prefers the destination's manifest, which can be newer than the deployed Sidecar.
 func (dr *drafter) originsText(t *target) string {
-	if !t.ownsSidecar() {
+	if !t.ownsSidecar() || dr.Destination.cannotAnnotate(t.applied) { // its annotation would lack later uses
 		return ""
 	}
 	if text, isEditable := dr.Destination.originsOf(t.applied); isEditable {
@@ -148,27 +152,39 @@ func (dr *drafter) addUses(o origins, d *draft) {
 		l.keep(t.withDomain(text), "generated")
 	}
 	index := dr.index(t.scopes[0].View)
-	isImported := func(host string) bool {
+	namespacesOf := func(host string) []string {
 		namespaces := []string{"*", index.NamespaceOf(host)}
 		for _, svc := range index.View.ServicesByHost(host) {
 			namespaces = append(namespaces, svc.Namespace)
 		}
-		return slices.ContainsFunc(namespaces, func(namespace string) bool { return l.contains(entry{namespace, host}) })
+		return namespaces
 	}
+	usedWhileAbsent := o.used[absentWorkload].Clone()
 	add := func(name string, e *hostEvidence) {
 		for _, host := range slices.Concat(sortedKeys(e.observed), sortedKeys(e.related)) {
-			if name == "" || !isImported(host) || l.hasVariable(host) {
-				continue
+			namespaces := namespacesOf(host)
+			isImported := slices.ContainsFunc(namespaces, func(namespace string) bool { return l.contains(entry{namespace, host}) })
+			switch {
+			case name == "" || !isImported:
+			case l.hasVariable(host): // it cannot be written, so every workload inherits the wildcard that imports it
+				for _, namespace := range namespaces {
+					o.generated.Delete(namespace + "/*")
+				}
+			case o.used[name] == nil:
+				o.used[name] = usedWhileAbsent.Clone().Insert(t.withoutDomain(host))
+			default:
+				o.used[name].Insert(t.withoutDomain(host))
 			}
-			if o.used[name] == nil {
-				o.used[name] = sets.New[string]()
-			}
-			o.used[name].Insert(t.withoutDomain(host))
 		}
 	}
 	add(anyWorkload, &t.hostEvidence)
+	add(absentWorkload, &t.absent)
 	for _, c := range slices.Concat(d.clients, t.canaryClients()) {
-		add(c.originName(), &c.hostEvidence)
+		if name := c.originName(); l.hasVariable(name) {
+			add(anyWorkload, &c.hostEvidence)
+		} else {
+			add(name, &c.hostEvidence)
+		}
 	}
 }
 
@@ -179,7 +195,7 @@ func (p *proposer) recordOrigins(drafts []*draft) {
 		d.sidecar.Annotations = withOrigins(d.sidecar.Annotations, d.origins)
 	}
 	p.report.origins = map[snapshot.Key]string{}
-	if p.AddOnly || p.isPlanStep {
+	if p.isPlanStep {
 		return
 	}
 	for _, t := range p.targets {

@@ -58,6 +58,12 @@ func TestWorkloadSidecarsInherit(t *testing.T) {
 	}
 }
 
+func TestFoldedOriginsAreIgnored(t *testing.T) {
+	if o := parseOrigins("generated: api/a.api.svc web uses: a.api.svc\n"); len(o.generated)+len(o.used) > 0 {
+		t.Errorf("got %q", o)
+	}
+}
+
 func FuzzOrigins(f *testing.F) {
 	f.Add("generated: bank/* api/a.api.svc\nweb uses: a.api.svc\nany workload uses: b.example\n")
 	f.Fuzz(func(t *testing.T, text string) {
