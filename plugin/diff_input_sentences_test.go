@@ -66,6 +66,10 @@ func TestFlaggerRunsAPrimaryForZeroReplicas(t *testing.T) {
 	if status, report, _ := run(t, "explain", "shop/web", "http://cart.shop/", "-f", mesh); status != 0 {
 		t.Errorf("exit status %d, want 0\n%s", status, report)
 	}
+	running := openMesh + cartWith("apps/v1", "Deployment", "replicas: 2") + canary
+	if status, report := diffManifests(t, running, openMesh+cartWith("apps/v1", "Deployment", "replicas: 0")+canary); status != 0 {
+		t.Errorf("diff: exit status %d, want 0\n%s", status, report)
+	}
 }
 
 func TestReplacedWorkloadAwaitsNoRestart(t *testing.T) {

@@ -299,8 +299,12 @@ func (c *completer) autoscaleRollouts() {
 
 // replicas tells how many Pods a workload runs: the HPA's minimum, else its own number.
 func (c *completer) replicas(kind string, meta metav1.ObjectMeta, written *int32) int {
+	workload := target{kind, meta.Namespace, meta.Name}
+	if _, isStandby := c.standby[workload]; isStandby && ptr.Deref(written, 1) == 0 {
+		written = nil // Flagger scales a Canary's target up for each rollout
+	}
 	n := ptr.Deref(written, 1)
-	if minimum, ok := c.minimum[target{kind, meta.Namespace, meta.Name}]; ok && (written == nil || scalesUp(written, minimum)) {
+	if minimum, ok := c.minimum[workload]; ok && (written == nil || scalesUp(written, minimum)) {
 		n = minimum
 	}
 	return int(max(0, n))
