@@ -180,11 +180,7 @@ func (dr *drafter) addUses(o origins, d *draft) {
 	add(anyWorkload, &t.hostEvidence)
 	add(absentWorkload, &t.absent)
 	for _, c := range slices.Concat(d.clients, t.canaryClients()) {
-		if name := c.originName(); l.hasVariable(name) {
-			add(anyWorkload, &c.hostEvidence)
-		} else {
-			add(name, &c.hostEvidence)
-		}
+		add(c.originName(), &c.hostEvidence)
 	}
 }
 
