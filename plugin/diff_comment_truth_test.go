@@ -144,6 +144,36 @@ func TestVariableWithoutPostBuild(t *testing.T) {
 	expectText(t, oneLine(report), `at stock\.example\.com`, `!\.invalid`)
 }
 
+func TestRemovedPostBuildChangesAHost(t *testing.T) {
+	const postBuild = ", postBuild: {substituteFrom: [{kind: ConfigMap, name: site}]}"
+	others := fluxPath("edge", postBuild) + fluxPath("other", "")
+	base := repository{
+		"cluster/all.yaml": others + fluxPath("apps", postBuild),
+		"edge/edge.yaml":   openMesh + gatewayWithHosts("LoadBalancer", "'*.${DOMAIN}'"),
+		"other/site.yaml":  routeFromOutside("shop/site", "'www.${DOMAIN}'", "web"),
+		"apps/stock.yaml":  routeFromOutside("data/stock", "'stock.${DOMAIN}'", "stock"),
+	}
+	commitAll(t, base, base.with(repository{"cluster/all.yaml": others + fluxPath("apps", "")}))
+	for _, variables := range [][]string{nil, {"--var", "DOMAIN=example.com"}} {
+		args := append([]string{"diff", "--base", "HEAD^", "-f", "cluster", "--fail-on", "lost"}, variables...)
+		if status, report, _ := run(t, args...); status != 1 {
+			t.Errorf("%v: exit status %d, want 1\n%s", variables, status, report)
+		}
+	}
+}
+
+func TestDenialOmitsASynthesizedAddress(t *testing.T) {
+	policy := meshtest.Object("AuthorizationPolicy", "data/office", "rules: [{from: [{source: {ipBlocks: [192.168.0.0/16]}}]}]")
+	expectText(t, commentFor(t, openMesh, openMesh+policy), `source\.ip is "POD-IP"`, `!10\.244\.`)
+}
+
+func TestLongErrorKeepsItsFinding(t *testing.T) {
+	base := repository{"chart/Chart.yaml": "apiVersion: v2\nname: app\nversion: 1.0.0\n", "chart/templates/mesh.yaml": openMesh}
+	commitAll(t, base, base.with(repository{"chart/templates/check.yaml": `{{ fail (repeat 200 "it is wrong; ") }}`}))
+	_, comment, _ := run(t, "diff", "--base", "HEAD^", "-f", "chart", "--fail-on", "lost", "-o", "markdown")
+	expectText(t, unescaped.Replace(comment), `INCOMPLETE:.*it is wrong.*--all has the rest`, `Next:`)
+}
+
 func TestOneErrorIsOneFinding(t *testing.T) {
 	t.Run("source that fails to build", func(t *testing.T) {
 		base := repository{

@@ -162,7 +162,7 @@ func TestRepairStatesThatItIncludesEarlierEdits(t *testing.T) {
 	}
 	broken := valid.with(repository{"cart.yaml": "", "kustomization.yaml": "resources: [mesh.yaml, wiki.yaml]\n"})
 	report := reportOfCommits(t, valid, broken, broken.with(repository{"wiki.yaml": httpApplication("shop/wiki")}))
-	expectText(t, report, `Service shop/cart removed`, `invalid because of wiki\.yaml.* includes the edits since then`, `!change repairs`)
+	expectText(t, report, `Service shop/cart removed`, `invalid because of wiki\.yaml.* includes their edits since then`, `!change repairs`)
 }
 
 func TestAssumedTokenCoversOnlySomeRequests(t *testing.T) {

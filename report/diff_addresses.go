@@ -12,21 +12,25 @@ import (
 // and placeholder backends (241.0.0.0/8).
 var inventedAddress = regexp.MustCompile(`\b(10\.(24[4-7]|97)|241\.\d+)\.\d+\.\d+(/\d+)?`)
 
-// shownChange returns a change whose Envoy names and values have no address of a synthesized pod or Service.
+// quoted returns a name or a message of the analysis without the addresses of synthesized pods and Services.
 // Those mean nothing in the reader's cluster.
-func (v *diffView) shownChange(c *result.Change) *result.Change {
+func (v *diffView) quoted(value string) string {
 	if v.Base.Mesh.Assumed+v.Head.Mesh.Assumed+v.Summary.AssumedSidecars == 0 {
-		return c
+		return value
 	}
-	hide := func(value string) string { return inventedAddress.ReplaceAllStringFunc(value, v.shownAddress) }
+	return inventedAddress.ReplaceAllStringFunc(value, v.shownAddress)
+}
+
+// shownChange quotes the Envoy names and values of a change.
+func (v *diffView) shownChange(c *result.Change) *result.Change {
 	shown := *c
-	shown.Resource = hide(c.Resource)
-	shown.To = hide(c.To)
+	shown.Resource = v.quoted(c.Resource)
+	shown.To = v.quoted(c.To)
 	if c.Part != nil {
-		shown.Part = new(hide(*c.Part))
+		shown.Part = new(v.quoted(*c.Part))
 	}
 	shown.Content = mapped(c.Content, func(f result.FieldChange) result.FieldChange {
-		f.Path, f.Before, f.After = hide(f.Path), hide(f.Before), hide(f.After)
+		f.Path, f.Before, f.After = v.quoted(f.Path), v.quoted(f.Before), v.quoted(f.After)
 		return f
 	})
 	return &shown

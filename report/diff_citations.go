@@ -60,6 +60,7 @@ func (v *diffView) refText(object result.Ref) string { return refText(v.located(
 
 func (v *diffView) causeText(c result.Cause) string {
 	c.Object = v.located(c.Object)
+	c.Text = v.quoted(c.Text)
 	return causeText(c)
 }
 

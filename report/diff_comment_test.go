@@ -51,7 +51,7 @@ func TestCommentOmitsWholeItemsToStayShort(t *testing.T) {
 			t.Fatal(err)
 		}
 		comment := out.String()
-		isCut := strings.Count(comment, "start") != strings.Count(comment, " end")
+		isCut := strings.Count(comment, "start") != strings.Count(comment, " end")+strings.Count(comment, "has the rest")
 		if length := len(strings.Fields(comment)); length > 600 || isCut || !strings.Contains(comment, "INCOMPLETE") {
 			t.Errorf("with messages of %d words, the comment has %d:\n%s", words, length, comment)
 		}

@@ -89,7 +89,7 @@ func (v *diffView) requestsKey(calls []*result.CallChange) string {
 		facts = append(facts, fmt.Sprint(row.AccessTarget, row.Before, row.After, v.rowClientNames(row)))
 	}
 	for _, why := range calls[0].Why {
-		facts = append(facts, fmt.Sprint(why.Word, why.Field, cmp.Or(why.Summary, why.Text)))
+		facts = append(facts, fmt.Sprint(why.Word, why.Field, v.quoted(cmp.Or(why.Summary, why.Text))))
 	}
 	slices.Sort(facts)
 	return fmt.Sprint(slices.Compact(facts), calls[0].SecondFault)

@@ -368,13 +368,16 @@ func (v *diffView) limitationNotes() (notes []*changeFinding) {
 			continue
 		}
 		isAboutSizes := g.Code == effect.UnknownPushCode || g.Beside && g.Code == "" && len(g.Proxies) > 0 // as for a certificate
-		kind := limitationNote
+		kind, text := limitationNote, g.Text
 		if g.Kind == result.Assumed {
 			kind = assumptionNote
 		}
+		if kind == assumptionNote && g.Side == "base" {
+			text = onSide(g.Side) + text
+		}
 		if !isAboutSizes && g.Misnamed == nil {
 			notes = append(notes, &changeFinding{
-				kind: kind, label: upperFirst(gapLabels[g.Kind]), topic: g.Text, text: g.Text, places: []string{locationOf(g.Object)},
+				kind: kind, label: upperFirst(gapLabels[g.Kind]), topic: text, text: text, places: []string{locationOf(g.Object)},
 			})
 		}
 	}

@@ -69,7 +69,7 @@ func withoutConsequences(messages []messageReason) []messageReason {
 // messageProblem describes equal messages, and the requests that might fail because of them.
 func (v *diffView) messageProblem(alike []messageReason, doubtful []*result.CallChange, decides bool) *changeFinding {
 	g := alike[0].gap
-	problem := problemText(g)
+	problem := problemText(v.withQuotedProblem(g))
 	if !decides || v.Result == result.GatePassed || len(doubtful) > 0 {
 		problem = problemSubject(g) + problem
 	}
@@ -119,6 +119,18 @@ func problemText(g result.Gap) string {
 		problem += " (before the change)"
 	}
 	return problem
+}
+
+// quotedWords limits a message of the analysis without --all. The error of a chart can have any length.
+const quotedWords = 120
+
+func (v *diffView) withQuotedProblem(g result.Gap) result.Gap {
+	g.Message = effect.MessageOf(g).GapMessage
+	g.Message.Problem = v.quoted(g.Message.Problem)
+	if words := strings.Fields(g.Message.Problem); len(words) > quotedWords && v.named != unlimited {
+		g.Message.Problem = strings.Join(words[:quotedWords], " ") + " (--all has the rest)"
+	}
+	return g
 }
 
 // problemSubject starts a sentence with the resource that a problem concerns.

@@ -48,8 +48,8 @@ func (c *comparison) useLastValidVersions(ctx context.Context) error {
 		}
 		c.baseRead = earlier
 		c.repairs = []result.Warning{{Source: result.Source{File: names[0]}, Text: fmt.Sprintf(
-			"The base revision is invalid because of %s. The comparison starts from the last valid version, from before commit %.8s, "+
-				"so it includes the edits since then.", strings.Join(names, ", "), commit)}}
+			"The base revision is invalid because of %s. The comparison uses the last valid version of the affected files, "+
+				"from before commit %.8s, so it includes their edits since then.", strings.Join(names, ", "), commit)}}
 		c.headRead, err = c.reread(ctx, head, head.tree)
 		return err
 	}

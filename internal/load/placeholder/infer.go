@@ -15,7 +15,8 @@ func inferredIndexes(revisions ...Input) []*index {
 		}
 		indexes = indexAll(revisions)
 	}
-	given := givenValues(revisions[0])
+	lost := lostSubstitutions(revisions[0], revisions[len(revisions)-1])
+	given := givenValues(revisions[0], lost)
 	changed := false
 	for _, in := range revisions {
 		changed = given.replace(in.Files)
@@ -25,8 +26,8 @@ func inferredIndexes(revisions ...Input) []*index {
 	}
 	values := hostValues{}
 	for i, x := range indexes {
-		if i == 0 { // so that a change that removes postBuild still changes a host
-			values.pairUnset(x)
+		if i == 0 {
+			values.pairUnset(x, lost)
 		}
 		values.infer(x)
 		if i > 0 {

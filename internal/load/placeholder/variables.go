@@ -31,18 +31,38 @@ func (v hostValues) expand(text string) string {
 	return hostVariable.ReplaceAllStringFunc(text, func(name string) string { return cmp.Or(v[name], name) })
 }
 
+// lostSubstitutions returns the placeholders that an existing route or Gateway gains, as when a change removes postBuild.
+// To fill those in would hide that its hosts change.
+func lostSubstitutions(base, head Input) sets.Set[string] {
+	lost, before := sets.New[string](), declaredHosts(base.Files)
+	for key, hosts := range declaredHosts(head.Files) {
+		if earlier, exists := before[key]; exists {
+			lost = lost.Union(placeholdersIn(hosts).Difference(placeholdersIn(earlier)))
+		}
+	}
+	return lost
+}
+
+func placeholdersIn(hosts []string) sets.Set[string] {
+	return sets.New(hostVariable.FindAllString(strings.Join(hosts, " "), -1)...)
+}
+
+func allPlaceholders(files *load.Result) sets.Set[string] {
+	return placeholdersIn(slices.Concat(slices.Collect(maps.Values(declaredHosts(files)))...))
+}
+
 // givenValues applies --var to the domains that a Flux Kustomization leaves unsubstituted, because something else must substitute them.
-// It takes only those of the first revision, so that a change that removes postBuild still changes a host.
-func givenValues(first Input) hostValues {
+// It takes only those of the first revision.
+func givenValues(first Input, lost sets.Set[string]) hostValues {
 	values := hostValues{}
 	if len(first.Variables) == 0 {
 		return values
 	}
-	hosts := slices.Concat(slices.Collect(maps.Values(declaredHosts(first.Files)))...)
+	unset := allPlaceholders(first.Files).Difference(lost)
 	for _, assignment := range first.Variables {
 		name, value, _ := strings.Cut(assignment, "=")
 		placeholder := load.UnsetDomain(name)
-		if value != "" && slices.ContainsFunc(hosts, func(host string) bool { return strings.Contains(host, placeholder) }) {
+		if value != "" && unset.Has(placeholder) {
 			values[placeholder] = value
 		}
 	}
@@ -100,10 +120,9 @@ func declaredHosts(files *load.Result) map[snapshot.Key][]string {
 }
 
 // pairUnset gives a variable that nothing substitutes the placeholder that it has in other hosts.
-func (v hostValues) pairUnset(x *index) {
-	hosts := slices.Concat(slices.Collect(maps.Values(declaredHosts(x.files)))...)
-	names := sets.New(hostVariable.FindAllString(strings.Join(hosts, " "), -1)...)
-	for name := range names {
+func (v hostValues) pairUnset(x *index, lost sets.Set[string]) {
+	names := allPlaceholders(x.files)
+	for name := range names.Difference(lost) {
 		if rest, isUnset := strings.CutPrefix(name, "var-unset-"); isUnset && names.Has("var-"+rest) {
 			v[name] = "var-" + rest
 			v[v[name]] = v[name]
