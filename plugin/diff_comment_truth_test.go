@@ -120,6 +120,9 @@ func TestMisnamedGatewayOfEitherAPI(t *testing.T) {
 	} {
 		expectText(t, commentFor(t, listener(fields), listener(fields)+route), want)
 	}
+	accepting := listener("hostname: '*.example.com'" + fromAll)
+	toBoth := strings.Replace(route, "parentRefs: [", "parentRefs: [{name: public, namespace: ops}, ", 1)
+	expectText(t, commentFor(t, accepting+route, accepting+toBoth, "--all"), "!"+hint)
 
 	mesh := openMesh + gatewayWithHosts("LoadBalancer", "'*.example.com'")
 	corrected := routeFromOutside("data/stock", "stock.example.com", "stock")

@@ -113,6 +113,8 @@ func TestRouteToAssumedServiceGrowsNoSidecar(t *testing.T) {
 			t.Errorf("new operator resource: %t, but %d proxies grow", wantsGrowth, grown)
 		}
 	}
+	named := openMesh + gatewayWithHosts("LoadBalancer", "'*.example.com'") + search
+	expectText(t, commentFor(t, named, named+route), `\+ (virtual host|route configuration) `)
 }
 
 func TestSentencesAboutCharts(t *testing.T) {

@@ -204,7 +204,11 @@ func (v *diffView) accessSummary(a *result.AccessChange, most int) string {
 	dependsOnAddress := slices.ContainsFunc(calls, func(c *result.CallChange) bool { return c.Call.Client != "" })
 	affected := affectedText(a, most)
 	omitsPaths := slices.ContainsFunc(a.After.Allowed, func(allowed result.AllowedRequests) bool { return len(allowed.Paths) > most })
-	hidesChange := dependsOnAddress || len(text) > maxLength || omitsPaths
+	hasExceptions := slices.ContainsFunc(slices.Concat(a.Before.Allowed, a.After.Allowed), func(allowed result.AllowedRequests) bool {
+		return len(allowed.NotPaths) > 0
+	})
+	isHardToRead := len(text) > maxLength || omitsPaths || hasExceptions
+	hidesChange := dependsOnAddress || isHardToRead
 	seemsUnchanged := permissionText(&a.Before, most) == permissionText(&a.After, most)
 	if affected != "" && (seemsUnchanged || hidesChange && len(affected) < len(text)) {
 		text = affected

@@ -78,7 +78,7 @@ func (v *diffView) targetsOf(calls []*result.CallChange) (targets []string) {
 // partsOf returns the parts of one host to which some requests go. There is at least one.
 func (v *diffView) partsOf(ofHost []*result.CallChange) (parts []hostPart) {
 	first := ofHost[0]
-	isOutage := isViaGateway(first) && first.Fate == result.CallFails // its headline precedes the rows
+	isOutage := first.Fate == result.CallFails // its headline precedes the rows
 	isUnlisted := hostOfCall(first) == "*" && !isViaGateway(first)
 	if v.showsAsAccess(first) && !isOutage || isUnlisted {
 		return []hostPart{{}}

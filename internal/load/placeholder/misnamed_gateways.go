@@ -26,7 +26,11 @@ func (x *index) acceptingGateway(named snapshot.Key) *result.MisnamedGateway {
 		find = x.acceptingListener
 	}
 	likelier, host := find(routes)
-	if host == "" {
+	namesBoth := func(route parent) bool {
+		return slices.ContainsFunc(x.parents, func(other parent) bool { return other.from == route.from && other.gateway == likelier })
+	}
+	routes = slices.DeleteFunc(routes, namesBoth)
+	if host == "" || len(routes) == 0 {
 		return nil
 	}
 	m := &result.MisnamedGateway{

@@ -13,8 +13,12 @@ import (
 // another repository. The change neither creates nor deletes that Service, and the sizes do not count it.
 func (c *comparer) markAssumedServices() {
 	isPortAssumed := map[changedPort]bool{} // true if all of its changed clusters are assumed
+	ofGateways := c.gatewayAudiences()
 	for i := range c.out.Changes {
 		change := &c.out.Changes[i]
+		if change.Type == "rds" && ofGateways.Has(change.Audience) { // a gateway's virtual hosts come from routes, not from Services
+			continue
+		}
 		change.Assumed = change.Kind == result.Lost && c.base.aloneAssumes(change.Service, c.head) ||
 			change.Kind == result.Gained && c.head.aloneAssumes(change.Service, c.base)
 		if rest, isOutbound := strings.CutPrefix(change.Resource, "outbound|"); isOutbound {
@@ -30,6 +34,22 @@ func (c *comparer) markAssumedServices() {
 		change.Assumed = change.Assumed || change.Part == nil && isPortAssumed[port]
 	}
 	c.countOnlyAssumed()
+}
+
+// gatewayAudiences returns the audiences that have a gateway.
+func (c *comparer) gatewayAudiences() sets.Set[string] {
+	gateways, audiences := sets.New[string](), sets.New[string]()
+	for i := range c.out.Groups {
+		if g := &c.out.Groups[i]; g.Kind == result.Router {
+			gateways.Insert(g.ID)
+		}
+	}
+	for _, audience := range c.out.Audiences {
+		if gateways.HasAny(audience.Groups...) {
+			audiences.Insert(audience.ID)
+		}
+	}
+	return audiences
 }
 
 func (c *comparer) countOnlyAssumed() {
