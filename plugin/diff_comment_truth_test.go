@@ -177,6 +177,23 @@ func TestLongErrorKeepsItsFinding(t *testing.T) {
 	expectText(t, unescaped.Replace(comment), `INCOMPLETE:.*it is wrong.*--all has the rest`, `Next:`)
 }
 
+func TestManyPathsAreNotListed(t *testing.T) {
+	policy := meshtest.Object("AuthorizationPolicy", "data/hidden", "action: DENY",
+		"rules: [{to: [{operation: {ports: ['80', '8080'], paths: [/a, /b, /c, /d, /e, /f]}}]}]")
+	mesh := openMesh + gatewayWithHosts("LoadBalancer", "'*'") + routeFromOutside("data/stock", "stock.example.com", "stock")
+	headline, _, _ := strings.Cut(commentFor(t, mesh, mesh+policy, "--fail-on", "lost"), "Cause")
+	expectText(t, headline, `BREAKING`, `!example\.com/`)
+}
+
+// explain assumes ambient mode for such a namespace, so diff must too.
+func TestAddedNamespaceIsAssumedInAmbientMode(t *testing.T) {
+	mesh := "{apiVersion: v1, kind: Namespace, metadata: {name: data, labels: {istio.io/dataplane-mode: ambient}}}\n---\n" +
+		httpApplication("data/stock")
+	added := httpApplication("reports/daily") + meshtest.Object("PeerAuthentication", "reports/default", "mtls: {mode: STRICT}")
+	_, report := diffManifests(t, mesh, mesh+added, "--all")
+	expectText(t, oneLine(report), `Namespace reports.* assumed to have the labels istio\.io/dataplane-mode=ambient`)
+}
+
 func TestOneErrorIsOneFinding(t *testing.T) {
 	t.Run("source that fails to build", func(t *testing.T) {
 		base := repository{

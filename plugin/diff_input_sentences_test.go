@@ -114,7 +114,7 @@ func TestRouteToAssumedServiceGrowsNoSidecar(t *testing.T) {
 		}
 	}
 	named := openMesh + gatewayWithHosts("LoadBalancer", "'*.example.com'") + search
-	expectText(t, commentFor(t, named, named+route), `\+ (virtual host|route configuration) `)
+	expectText(t, commentFor(t, named, named+route), `Added search-api\.data on 1 proxy \(ops/ingress\)`)
 }
 
 func TestSentencesAboutCharts(t *testing.T) {

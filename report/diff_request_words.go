@@ -94,8 +94,15 @@ func (v *diffView) partsOf(ofHost []*result.CallChange) (parts []hostPart) {
 	if all.Has(hostPart{}) {
 		return []hostPart{{}}
 	}
-	return slices.DeleteFunc(distinct(parts), func(part hostPart) bool { return part.condition != "" && all.Has(hostPart{path: part.path}) })
+	parts = slices.DeleteFunc(distinct(parts), func(part hostPart) bool { return part.condition != "" && all.Has(hostPart{path: part.path}) })
+	if len(distinct(mapped(parts, func(part hostPart) string { return part.path }))) > namedPaths {
+		return []hostPart{{condition: " at several paths"}}
+	}
+	return parts
 }
+
+// namedPaths keeps one host from displacing the others. A policy with many patterns gets a made-up path for each.
+const namedPaths = 4
 
 // pathsOf returns the shortestPath of an entry, and the paths of its other requests that do not start with an earlier one.
 func pathsOf(c *result.CallChange, alike []*result.CallChange) []string {

@@ -28,13 +28,21 @@ func (c *comparison) assumeAmbientProfile(inputs ...*reading) {
 // inAmbientMesh decides on the namespaces that have workloads but no Namespace manifest. Those with a waypoint or
 // Istio configuration in any version are assumed to be in ambient mode. Only labels request sidecars.
 func inAmbientMesh(files []*load.Result, versions [][]*reading) (out complete.Injection) {
+	all := manifestsOf(slices.Concat(versions...))
+	isConfigured := func(name string) bool {
+		hasWaypoint := slices.ContainsFunc(all, func(r *load.Result) bool { return len(complete.WaypointsIn(name, r)) > 0 })
+		return hasWaypoint || complete.ForSidecars(name, all...)
+	}
 	for _, name := range complete.Unsaid(files...) {
-		if slices.ContainsFunc(slices.Concat(versions...), func(r *reading) bool {
-			return r.manifests() && (complete.ForSidecars(name, r.files) || len(complete.WaypointsIn(name, r.files)) > 0)
-		}) {
+		if isConfigured(name) {
 			out.Ambient = append(out.Ambient, name)
 		} else {
 			out.Unknown = append(out.Unknown, name)
+		}
+	}
+	for _, name := range complete.Unsaid(all...) { // it also has the namespaces that a change adds
+		if isConfigured(name) && !slices.Contains(out.Ambient, name) {
+			out.Ambient = append(out.Ambient, name)
 		}
 	}
 	out.Waypoints = map[string]string{} // a change cannot alter the labels of a Namespace that it does not contain
