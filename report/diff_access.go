@@ -204,10 +204,8 @@ func (v *diffView) accessSummary(a *result.AccessChange, most int) string {
 	dependsOnAddress := slices.ContainsFunc(calls, func(c *result.CallChange) bool { return c.Call.Client != "" })
 	affected := affectedText(a, most)
 	omitsPaths := slices.ContainsFunc(a.After.Allowed, func(allowed result.AllowedRequests) bool { return len(allowed.Paths) > most })
-	hasExceptions := slices.ContainsFunc(slices.Concat(a.Before.Allowed, a.After.Allowed), func(allowed result.AllowedRequests) bool {
-		return len(allowed.NotPaths) > 0
-	})
-	isHardToRead := len(text) > maxLength || omitsPaths || hasExceptions
+	changesException := hasExceptions(a.Before.Allowed, a.After.Allowed) && !hasExceptions(a.Affected)
+	isHardToRead := len(text) > maxLength || omitsPaths || changesException
 	hidesChange := dependsOnAddress || isHardToRead
 	seemsUnchanged := permissionText(&a.Before, most) == permissionText(&a.After, most)
 	if affected != "" && (seemsUnchanged || hidesChange && len(affected) < len(text)) {
@@ -217,6 +215,10 @@ func (v *diffView) accessSummary(a *result.AccessChange, most int) string {
 		return text
 	}
 	return "requests such as " + requestText(&calls[0].Call) + " are now denied"
+}
+
+func hasExceptions(lists ...[]result.AllowedRequests) bool {
+	return slices.ContainsFunc(slices.Concat(lists...), func(r result.AllowedRequests) bool { return len(r.NotPaths) > 0 })
 }
 
 // affectedText is empty if a row does not list the affected requests, or if their outcome is uncertain.
