@@ -165,6 +165,76 @@ func TestRemovedPostBuildChangesAHost(t *testing.T) {
 	}
 }
 
+// The base shows that something other than postBuild substitutes the variable.
+func TestManifestThatFluxAdoptsKeepsItsHost(t *testing.T) {
+	base := repository{
+		"cluster/all.yaml": fluxPath("edge", ""),
+		"edge/edge.yaml":   openMesh + gatewayWithHosts("LoadBalancer", "'*.${DOMAIN}'"),
+		"apps/stock.yaml":  routeFromOutside("data/stock", "'stock.${DOMAIN}'", "stock"),
+	}
+	commitAll(t, base, base.with(repository{"cluster/all.yaml": fluxPath("edge", "") + fluxPath("apps", "")}))
+	status, report, _ := run(t, "diff", "--base", "HEAD^", "-f", ".", "-R", "--var", "DOMAIN=example.com", "--fail-on", "lost")
+	if status != 0 {
+		t.Errorf("exit status %d, want 0\n%s", status, report)
+	}
+}
+
+func TestFailingDefaultRouteIsNotTheWholeHost(t *testing.T) {
+	mesh := openMesh + gatewayWithHosts("LoadBalancer", "'*'")
+	for want, site := range map[string]string{
+		`requests to shop\.example\.com apart from some paths \(via`: siteWith("shop.example.com", "{uri: {prefix: /stock}}"),
+		`requests to shop\.example\.com \(via`:                       siteWith("shop.example.com"),
+	} {
+		expectText(t, commentFor(t, mesh+site, mesh+withBrokenDefault(site), "--fail-on", "lost"), want)
+	}
+}
+
+func withBrokenDefault(site string) string {
+	return strings.Replace(site, "host: web", "subset: v2, host: web", 1)
+}
+
+func TestSparedPathMustWorkForEveryOrdinaryClient(t *testing.T) {
+	mesh := openMesh + gatewayWithHosts("LoadBalancer", "'*'")
+	redirect := strings.Replace(siteWith("shop.example.com"), "http: [", "http: [{match: [{uri: {prefix: /old}}], redirect: {uri: /}}, ", 1)
+	for _, site := range []string{redirect, siteWith("shop.example.com", "{uri: {prefix: /stock}, headers: {x-debug: {exact: 'on'}}}")} {
+		expectText(t, commentFor(t, mesh+site, mesh+withBrokenDefault(site), "--fail-on", "lost"), `requests to shop\.example\.com \(via`)
+	}
+
+	mesh = meshtest.Namespaces("books") + bookService("desk", "localhost") + bookService("shelf", "localhost") +
+		bookService("clerk", "desk.books") +
+		strings.Replace(bookService("guest", "desk.books"), "spec: {containers", "spec: {serviceAccountName: guest, containers", 1)
+	route := deskRoute("{match: [{uri: {prefix: /shelf}}], route: [{destination: {host: shelf}}]}, {route: [{destination: {host: desk}}]}")
+	broken := strings.Replace(route, "host: desk", "subset: v2, host: desk", 1)
+	deny := meshtest.Object("AuthorizationPolicy", "books/shelf", "selector: {matchLabels: {app: shelf}}, action: DENY",
+		"rules: [{from: [{source: {principals: [cluster.local/ns/books/sa/guest]}}]}]")
+	expectText(t, commentFor(t, mesh+route, mesh+broken), `desk\.books apart from some paths \(used by books/clerk, books/guest`)
+	expectText(t, commentFor(t, mesh+deny+route, mesh+deny+broken), `desk\.books \(used by books/clerk, books/guest`)
+}
+
+func TestClientAtZeroReplicasIsMarked(t *testing.T) {
+	client := func(name string, replicas int) string {
+		return customResource("apps/v1", "Deployment", "books/"+name, fmt.Sprintf("replicas: %d, selector: {matchLabels: {app: %s}}, "+
+			"template: {metadata: {labels: {app: %[2]s}}, spec: {containers: [{name: app, image: app, "+
+			"env: [{name: URL, value: 'http://shelf.books'}]}]}}", replicas, name))
+	}
+	mesh := meshtest.Namespaces("books") + client("archive", 0) + client("desk", 1)
+	comment := commentFor(t, mesh+bookService("shelf", "localhost"), mesh, "--fail-on", "lost")
+	expectText(t, comment, `\(used by books/desk, books/archive at 0 replicas\)`)
+}
+
+func TestEditedChartFileCitesItsTemplate(t *testing.T) {
+	const template = "apiVersion: v1\nkind: Service\nmetadata: {name: cart, namespace: shop}\n" +
+		"spec: {ports: [{name: http, port: {{ .Files.Get \"port.txt\" }}}], selector: {app: web}}\n---\n"
+	base := chartWith("", template+openMesh).with(repository{"chart/port.txt": "80"})
+	report := reportOfCommits(t, base, base.with(repository{"chart/port.txt": "81"}))
+	expectText(t, report, `Service shop/cart changed \(chart/templates/all\.yaml`, `!Chart\.yaml`)
+
+	base["chart/templates/all.yaml"] = strings.Replace(template, `.Files.Get "port.txt"`, ".Chart.AppVersion", 1) + openMesh
+	base["chart/Chart.yaml"] = "{apiVersion: v2, name: chart, version: 1.0.0, appVersion: '80'}"
+	report = reportOfCommits(t, base, base.with(repository{"chart/Chart.yaml": strings.Replace(base["chart/Chart.yaml"], "80", "81", 1)}))
+	expectText(t, report, `Service shop/cart changed \(chart/Chart\.yaml`)
+}
+
 func TestDenialOmitsASynthesizedAddress(t *testing.T) {
 	policy := meshtest.Object("AuthorizationPolicy", "data/office", "rules: [{from: [{source: {ipBlocks: [192.168.0.0/16]}}]}]")
 	expectText(t, commentFor(t, openMesh, openMesh+policy), `source\.ip is "POD-IP"`, `!10\.244\.`)

@@ -99,9 +99,8 @@ func (v *diffView) newRouteNotes() (notes []*changeFinding) {
 	}
 	isStated := sets.New(mapped(stated, hostOfCall)...)
 	for _, w := range v.Warnings {
-		for address := range strings.FieldsSeq(strings.ReplaceAll(w.At, ",", " ")) {
-			host, _, _ := strings.Cut(address, "/")
-			isStated.Insert(host)
+		if w.Hosts != "" {
+			isStated.Insert(strings.Split(w.Hosts, ",")...)
 		}
 	}
 	assumed := sets.New[string]()

@@ -86,13 +86,17 @@ func (v *diffView) partsOf(ofHost []*result.CallChange) (parts []hostPart) {
 	for _, same := range groupBy(ofHost, func(c *result.CallChange) [2]string { return [2]string{c.After.Text, conditionOf(c)} }) {
 		for _, c := range same {
 			for _, path := range pathsOf(c, same) {
-				parts = append(parts, hostPart{strings.TrimSuffix(path, "/"), conditionOf(c)})
+				part := hostPart{strings.TrimSuffix(path, "/"), conditionOf(c)}
+				if part == (hostPart{}) && !c.SparesSomePaths {
+					return []hostPart{{}}
+				}
+				parts = append(parts, part)
 			}
 		}
 	}
 	all := sets.New(parts...)
 	if all.Has(hostPart{}) {
-		return []hostPart{{}}
+		return []hostPart{{condition: " apart from some paths"}}
 	}
 	parts = slices.DeleteFunc(distinct(parts), func(part hostPart) bool { return part.condition != "" && all.Has(hostPart{path: part.path}) })
 	if len(distinct(mapped(parts, func(part hostPart) string { return part.path }))) > namedPaths {

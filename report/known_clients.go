@@ -21,8 +21,15 @@ func knownClientsOf(calls []*result.CallChange) (known []result.KnownClient) {
 	return known
 }
 
+// knownClientNames starts with the clients that run.
 func knownClientNames(calls []*result.CallChange) []string {
-	return distinct(mapped(knownClientsOf(calls), func(k result.KnownClient) string { return k.Client }))
+	clients := matchingFirst(knownClientsOf(calls), func(k result.KnownClient) bool { return !k.IsScaledToZero })
+	return distinct(mapped(clients, func(k result.KnownClient) string {
+		if k.IsScaledToZero {
+			return k.Client + " at 0 replicas"
+		}
+		return k.Client
+	}))
 }
 
 var noKnownClient = textui.Note{Label: "client", Text: "none is known, but an address can also come from a Secret or from code"}

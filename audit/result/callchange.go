@@ -83,6 +83,8 @@ type CallChange struct {
 	GainedMutualTLS bool `json:"gainedMutualTLS,omitempty"`
 	// True if the request only gains a route to a Service that the input lacks, so it is unknown whether it succeeds.
 	ToAssumedService bool `json:"toAssumedService,omitempty"`
+	// SparesSomePaths is true if the client's request for "/" fails, but one for another path of the host works.
+	SparesSomePaths bool `json:"-"`
 	// SecondFault is the reason why the request would still fail if the reported failure were repaired.
 	SecondFault OutcomeReason `json:"secondFault,omitempty"`
 	// True if the outcome changes only when all resources listed in "causes" are applied together.
@@ -155,4 +157,6 @@ type KnownClient struct {
 	Object   Ref    `json:"object,omitzero"` // the resource that contains the evidence; not set for observed traffic
 	// True if the evidence is only that the client's proxy sends its traces or access logs to the host.
 	Telemetry bool `json:"telemetry,omitempty"`
+	// IsScaledToZero is true if the client has 0 replicas after the change, and nothing starts it on demand.
+	IsScaledToZero bool `json:"-"`
 }

@@ -55,6 +55,8 @@ type Warning struct {
 	// At lists the hosts that Text names after Message.Problem, if they can differ between environments. A path can follow each host.
 	// It is not stored in any file.
 	At string `json:"-"`
+	// Hosts has the hosts of At, separated by commas. It is not stored in any file.
+	Hosts string `json:"-"`
 }
 
 // WarningCode identifies a kind of Warning.

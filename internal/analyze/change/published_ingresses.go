@@ -125,7 +125,8 @@ func traceIngressRule(ctx context.Context, n *dataplane.Network, rule *dataplane
 		for name := range forwarded.Header { // the client does not send those
 			sent.Header.Del(name)
 		}
-		if sent.Path = rule.ClientPath(sent.Path); t.Request.Path == forwarded.Path {
+		sent.Path = rule.ClientPath(sent.Path)
+		if t.Request.Path == forwarded.Path {
 			sent.Path = request.Path
 		} else if !rule.Matches(request.Host, sent.Path) {
 			continue

@@ -6,13 +6,11 @@ import (
 	"maps"
 	"regexp"
 	"slices"
-	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/lib/lists"
-	"github.com/mesh-audit/mesh-audit/internal/lib/textui"
 	"github.com/mesh-audit/mesh-audit/internal/model/mesh"
 	"github.com/mesh-audit/mesh-audit/internal/trace/calls"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
@@ -110,7 +108,7 @@ func (r *risks) outsideRoutes(ctx context.Context, d *result.Diff) []result.Warn
 		}
 	}
 	var found []result.Warning
-	addresses := map[string][]string{} // by problem
+	addresses := map[string][]publicAddress{} // by problem
 	byName := func(a, b outsideHost) int {
 		return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.namespace, b.namespace))
 	}
@@ -135,7 +133,7 @@ func (r *risks) outsideRoutes(ctx context.Context, d *result.Diff) []result.Warn
 	}
 	for i := range found {
 		w := &found[i]
-		w.At = textui.Examples(addresses[w.Message.Problem], namedInWarning)
+		w.At, w.Hosts = describeAddresses(addresses[w.Message.Problem])
 		w.Text = w.Message.Problem + ", at " + w.At + "."
 	}
 	slices.SortStableFunc(found, func(a, b result.Warning) int { return cmp.Compare(a.Text, b.Text) })
@@ -293,62 +291,4 @@ func (p *publication) problem(earlier []*publication, d *result.Diff) string {
 		return name + " has a policy that external clients avoid " + withPort
 	}
 	return ""
-}
-
-// addresses returns where the Service is reachable. Below a wildcard, that can be only the hosts that its routes single out.
-func (p *publication) addresses() (list []string) {
-	byHost := map[string][]arrival{}
-	for _, a := range p.arrivals {
-		byHost[a.host] = append(byHost[a.host], a)
-	}
-	switch general := byHost[""]; {
-	case general == nil:
-	case p.address != p.callHost && p.callHost != "*": // no route selects a path
-		return []string{p.address}
-	case slices.ContainsFunc(general, arrival.hasGeneralPath):
-		return []string{p.address}
-	default:
-		list = p.withPaths(p.address, general)
-	}
-	for _, host := range slices.Sorted(maps.Keys(byHost)) {
-		isNew := func(a arrival) bool { return len(onPath(byHost[""], a.path)) == 0 }
-		if own := selectArrivals(byHost[host], isNew); slices.ContainsFunc(own, arrival.hasGeneralPath) {
-			list = append(list, host)
-		} else {
-			list = append(list, p.withPaths(host, own)...)
-		}
-	}
-	return list
-}
-
-func (a arrival) hasGeneralPath() bool {
-	return a.path == rootPath || a.path == rootPath+calls.Anything
-}
-
-// withPaths returns an address with each path of some requests.
-func (p *publication) withPaths(address string, arrivals []arrival) (list []string) {
-	paths := sets.New[string]()
-	for _, a := range arrivals {
-		paths.Insert(a.path)
-	}
-	separator := ""
-	if address == p.address && p.callHost == "*" { // a phrase
-		separator = " for "
-	}
-	var prefix, example string
-	for _, path := range sets.List(paths) { // a prefix sorts before the paths that start with it
-		if prefix != "" && strings.HasPrefix(path, prefix) {
-			continue
-		}
-		prefix = path
-		if slices.Contains(p.routePaths, path) {
-			list = append(list, address+separator+path)
-		} else {
-			example = cmp.Or(example, path)
-		}
-	}
-	if example != "" {
-		list = append(list, address+" for paths such as "+example)
-	}
-	return list
 }

@@ -3,6 +3,9 @@ package change
 import (
 	"strconv"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/mesh-audit/mesh-audit/internal/analyze/dependency"
 	"github.com/mesh-audit/mesh-audit/internal/load/idle"
 	"github.com/mesh-audit/mesh-audit/internal/trace/dataplane"
 	"github.com/mesh-audit/mesh-audit/internal/trace/reach"
@@ -14,6 +17,28 @@ func mayBeRetired(client *reach.Client) bool {
 	before, after := client.Pods[reach.Base], client.Pods[reach.Head]
 	isScaledToZero := idle.MayBeRetired(before.Pod) || idle.MayBeRetired(after.Pod)
 	return isScaledToZero && !client.IsAssumed() && before.ServiceAccount == after.ServiceAccount
+}
+
+// scaledToZero returns the workloads, as NAMESPACE/NAME, that are at 0 replicas in every cluster after the change.
+// It omits Knative's revisions, which can start on demand. The comparison can be nil.
+func scaledToZero(c *reach.Comparison) sets.Set[string] {
+	if c == nil {
+		return nil
+	}
+	stopped, running := sets.New[string](), sets.New[string]()
+	for _, client := range c.Clients {
+		pod := client.Pods[reach.Head]
+		if client.Kind != reach.Workload || pod == nil {
+			continue
+		}
+		isStopped := idle.MayBeRetired(pod.Pod) && pod.Labels[dependency.KnativeServiceLabel] == ""
+		if isStopped && !client.IsAssumed() {
+			stopped.Insert(dependencyClient(client.Name()).String())
+		} else {
+			running.Insert(dependencyClient(client.Name()).String())
+		}
+	}
+	return stopped.Difference(running)
 }
 
 // classifyKnativeRevisions handles the revisions that are scaled to zero. The newest starts on demand, so it is not retired.

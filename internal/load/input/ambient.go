@@ -30,8 +30,7 @@ func (c *comparison) assumeAmbientProfile(inputs ...*reading) {
 func inAmbientMesh(files []*load.Result, versions [][]*reading) (out complete.Injection) {
 	all := manifestsOf(slices.Concat(versions...))
 	isConfigured := func(name string) bool {
-		hasWaypoint := slices.ContainsFunc(all, func(r *load.Result) bool { return len(complete.WaypointsIn(name, r)) > 0 })
-		return hasWaypoint || complete.ForSidecars(name, all...)
+		return hasWaypoint(name, all) || complete.ForSidecars(name, all...)
 	}
 	for _, name := range complete.Unsaid(files...) {
 		if isConfigured(name) {
@@ -56,6 +55,10 @@ func inAmbientMesh(files []*load.Result, versions [][]*reading) (out complete.In
 	return out
 }
 
+func hasWaypoint(namespace string, files []*load.Result) bool {
+	return slices.ContainsFunc(files, func(r *load.Result) bool { return len(complete.WaypointsIn(namespace, r)) > 0 })
+}
+
 func hasAmbientWorkload(files *load.Result) bool {
 	return slices.ContainsFunc(files.Objects, func(o load.Object) bool {
 		template := effect.PodTemplate(o.Obj)
@@ -69,14 +72,9 @@ func (o *Options) withWaypoints(in complete.Injection, files []*load.Result, ver
 	if o.AssumeSidecars {
 		return in
 	}
-	all := slices.Clone(files)
-	for _, r := range slices.Concat(versions...) {
-		if r.manifests() {
-			all = append(all, r.files)
-		}
-	}
+	all := slices.Concat(files, manifestsOf(slices.Concat(versions...)))
 	for _, name := range complete.Unsaid(all...) {
-		if slices.ContainsFunc(all, func(r *load.Result) bool { return len(complete.WaypointsIn(name, r)) > 0 }) {
+		if hasWaypoint(name, all) {
 			in.Ambient = append(in.Ambient, name)
 			in.Unknown = slices.DeleteFunc(in.Unknown, func(other string) bool { return other == name })
 		}

@@ -32,12 +32,13 @@ func (v hostValues) expand(text string) string {
 }
 
 // lostSubstitutions returns the placeholders that an existing route or Gateway gains, as when a change removes postBuild.
-// To fill those in would hide that its hosts change.
+// To fill those in would hide that its hosts change. A plain manifest has no postBuild to lose: only --var substituted it.
 func lostSubstitutions(base, head Input) sets.Set[string] {
-	lost, before := sets.New[string](), declaredHosts(base.Files)
-	for key, hosts := range declaredHosts(head.Files) {
-		if earlier, exists := before[key]; exists {
-			lost = lost.Union(placeholdersIn(hosts).Difference(placeholdersIn(earlier)))
+	lost, before, after := sets.New[string](), declaredHosts(base.Files), declaredHosts(head.Files)
+	for _, o := range base.Files.Objects {
+		key := keyOf(o.Obj)
+		if o.ManagedBy != nil && len(after[key]) > 0 {
+			lost = lost.Union(placeholdersIn(after[key]).Difference(placeholdersIn(before[key])))
 		}
 	}
 	return lost

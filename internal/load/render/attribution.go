@@ -149,6 +149,9 @@ func (s *step) attributeChanges(r *release.Release, current *renderedChart, docs
 		}
 	}
 	lines = append(lines, s.controllerEdits(base.declaration)...)
+	if len(lines) == 0 && base.dataFiles != current.dataFiles {
+		return // the template shows which file it reads
+	}
 	locate := func(id source.ID) result.Source {
 		return cmp.Or(likeliestEdit(lines, id.Name, base.resources[id], current.resources[id]), r.Object.Source)
 	}

@@ -194,16 +194,19 @@ func (v *Values) MergeArchived(chart source.Path, name string, optional bool) er
 }
 
 // Digests identifies the templates of a chart and, separately, its default values.
-func (c *Chart) Digests() (templates string, defaults []ValuesFile) {
-	files := map[string][]byte{}
+// dataFiles covers the files that a template can read through .Files.
+func (c *Chart) Digests() (templates, dataFiles string, defaults []ValuesFile) {
+	files, data := map[string][]byte{}, map[string][]byte{}
 	for _, name := range slices.Sorted(maps.Keys(c.Files)) {
 		if strings.Contains("/"+name, "/templates/") || path.Ext(name) == ".tgz" {
 			files[name] = c.Files[name]
 		} else if path.Base(name) == "values.yaml" && c.Files[name] != nil {
 			defaults = append(defaults, ValuesFile{result.Source{File: c.file(name).String()}, source.Digest(c.Files[name]), c.Files[name]})
+		} else if !loadedByHelm.MatchString(path.Base(name)) {
+			data[name] = c.Files[name]
 		}
 	}
-	return source.Digest(files, c.Archive), defaults
+	return source.Digest(files, c.Archive), source.Digest(data), defaults
 }
 
 // Text returns the templates, default values and metadata of the chart and its dependencies, in no particular order.
