@@ -390,3 +390,62 @@ func TestFileInNoEnvironmentNamesNone(t *testing.T) {
 	commitAll(t, base, base.with(repository{"extra/kustomization.yaml": "resources: []\n"}))
 	expectText(t, lastCommitReport(t, "markdown"), `Warning:\*\* Changed, but in no environment`, `!mesh-audit: prod`)
 }
+
+func TestFirstCommitHasNoValidVersion(t *testing.T) {
+	route := routeFromOutside("data/stock", "stock.example.com", "stock")
+	base := repository{"mesh.yaml": openMesh + gatewayWithHosts("LoadBalancer", "'*'"), "route.yaml": strings.Replace(route, "http:", "http: [", 1)}
+	expectText(t, reportOfCommits(t, base, base.with(repository{"route.yaml": route})), `has no valid version`, `!last valid`)
+}
+
+func TestRepairedFirstBuildChangesNoRelease(t *testing.T) {
+	base := repository{
+		"cluster/all.yaml":           openMesh + gatewayWithHosts("LoadBalancer", "'*'") + fluxPath("overlay", ""),
+		"overlay/kustomization.yaml": "resources: [wiki.yaml, missing.yaml]\n",
+		"overlay/wiki.yaml":          fluxPath("wiki", ", targetNamespace: data"),
+		"wiki/all.yaml": helmRelease("shop/wiki", "chart: {spec: {chart: wiki, sourceRef: {kind: HelmRepository, name: charts}}}") +
+			routeFromOutside("shop/wiki", "wiki.example.com", "wiki"),
+	}
+	report := reportOfCommits(t, base, base.with(repository{"overlay/kustomization.yaml": "resources: [wiki.yaml]\n"}))
+	expectText(t, report, `missing\.yaml`, `!BREAKING`, `!Release wiki changed`, `!treats them as new`)
+}
+
+func TestPostBuildOfAnotherControllersGatewayIsIrrelevant(t *testing.T) {
+	const postBuild = ", postBuild: {substituteFrom: [{kind: ConfigMap, name: site}]}"
+	base := repository{
+		"cluster/all.yaml": fluxPath("edge", "") + fluxPath("cilium", postBuild),
+		"edge/edge.yaml":   openMesh + gatewayWithHosts("LoadBalancer", "'*.${DOMAIN}'") + routeFromOutside("shop/site", "'www.${DOMAIN}'", "web"),
+		"cilium/gateway.yaml": customResource("gateway.networking.k8s.io/v1", "Gateway", "ops/other",
+			"gatewayClassName: cilium, listeners: [{name: http, port: 80, protocol: HTTP, hostname: '*.${DOMAIN}'}]"),
+	}
+	commitAll(t, base, base.with(repository{"cluster/all.yaml": fluxPath("edge", "") + fluxPath("cilium", "")}))
+	_, report, _ := run(t, "diff", "--base", "HEAD^", "-f", "cluster", "--var", "DOMAIN=example.com", "-o", "json")
+	expectText(t, report, `"result": "passed"`, `!make the routes match`, `!www\.var-unset`)
+}
+
+func TestRemovedLastEntryIsCitedInItsList(t *testing.T) {
+	const template = "apiVersion: v1\nkind: Service\nmetadata: {name: cart, namespace: shop}\n" +
+		"spec: {ports: {{ toJson .Values.ports }}, selector: {app: {{ .Values.app }}}}\n---\n"
+	base := chartWith("ports:\n- {name: http, port: 80}\n- {name: http-admin, port: 81}\napp: web\n", template+openMesh)
+	report := reportOfCommits(t, base, base.with(repository{"chart/values.yaml": "ports:\n- {name: http, port: 80}\napp: web\n"}))
+	expectText(t, report, `Service shop/cart changed \(chart/values\.yaml:2\)`)
+}
+
+func TestFailureStatesTheAssumptionForARollout(t *testing.T) {
+	mesh := openMesh + meshtest.Object("VirtualService", "ops/site", "hosts: [cart.shop.svc.cluster.local]",
+		"http: [{route: [{destination: {host: cart.shop.svc.cluster.local}}]}]")
+	rollout := cartWith("argoproj.io/v1alpha1", "Rollout", "strategy: {canary: {trafficRouting: {istio: {virtualService: {name: site}}}}}")
+	comment := commentFor(t, mesh+cartWith("apps/v1", "Deployment", "replicas: 1")+httpApplication("data/old"), mesh+rollout, "--fail-on", "lost")
+	expectText(t, comment, `BREAKING`, `the Rollout cannot start without it`)
+}
+
+func TestFailedSourceCausesNoLintNote(t *testing.T) {
+	base := repository{
+		"cluster/all.yaml":        openMesh + fluxPath("edge", ""),
+		"edge/kustomization.yaml": "resources: [gateway.yaml]\n",
+		"edge/gateway.yaml":       gatewayWithHosts("LoadBalancer", "'*'"),
+		"cluster/route.yaml":      routeFromOutside("shop/site", "www.example.com", "web"),
+	}
+	commitAll(t, base, base.with(repository{"edge/kustomization.yaml": "resources: [gateway.yaml, missing.yaml]\n"}))
+	_, report, _ := run(t, "diff", "--base", "HEAD^", "-f", "cluster", "--fail-on", "lost")
+	expectText(t, oneLine(report), `INCOMPLETE`, `!ew lint finding`)
+}

@@ -17,7 +17,7 @@ func (v *diffView) reviewNotes(problems []*changeFinding) []*changeFinding {
 	notes := slices.Concat(v.accessNotes(), v.misnamedGatewayNotes(), v.warningNotes(), v.alertNotes(problems), v.rolloutNotes(problems),
 		v.lintNotes(problems), v.reroutingNotes(), v.acceptedNotes(), v.unknownNotes(problems))
 	if v.isBlockedByRequests() { // the rest can wait until the author has dealt with those
-		return notes
+		return append(notes, v.assumedRolloutNotes()...)
 	}
 	return slices.Concat(notes, v.newRouteNotes(), v.editNotes(), v.orderNotes(), v.unusedNotes(), v.editedInputNotes(), v.limitationNotes())
 }
@@ -196,7 +196,12 @@ func (v *diffView) rolloutNotes(problems []*changeFinding) (notes []*changeFindi
 }
 
 // lintNotes has one line for each message, unless a problem states it.
+// It has none if the change makes a source fail to render, because a finding can then result from that source's missing resources.
 func (v *diffView) lintNotes(problems []*changeFinding) (notes []*changeFinding) {
+	isFailedSource := func(g result.Gap) bool { return g.Kind == result.Unread && g.Side == "head" && g.Object.Kind != "File" }
+	if v.Result == result.GateIncomplete && slices.ContainsFunc(v.Gaps, isFailedSource) {
+		return nil
+	}
 	for i := range v.Findings.New {
 		lint := &v.Findings.New[i]
 		if v.isStatedBy(problems, lint) {
@@ -287,6 +292,20 @@ func (v *diffView) limitationNotes() (notes []*changeFinding) {
 		if !isAboutSizes && g.Misnamed == nil {
 			notes = append(notes, &changeFinding{
 				kind: kind, label: upperFirst(gapLabels[g.Kind]), topic: text, text: text, places: []string{locationOf(g.Object)},
+			})
+		}
+	}
+	return notes
+}
+
+// assumedRolloutNotes has the assumptions without which a changed Rollout has no pods, so that more requests would fail.
+func (v *diffView) assumedRolloutNotes() (notes []*changeFinding) {
+	gaps, _ := v.concerns()
+	for _, g := range gaps {
+		isAboutRollout := g.Kind == result.Assumed && g.Object.Kind == effect.Rollout
+		if isAboutRollout && g.Side != "base" {
+			notes = append(notes, &changeFinding{
+				kind: warningNote, label: plainWarningLabel, topic: g.Text, text: g.Text, places: []string{g.Object.Source.String()},
 			})
 		}
 	}

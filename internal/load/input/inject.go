@@ -143,7 +143,8 @@ func (o *Options) ofOthers(files []*load.Result, versions [][]*reading) (out com
 		}
 	}
 	if len(out.Unlabelled) > 0 {
-		o.Notef("note: these namespaces have Istio configuration but no Namespace manifest, so their pods are assumed to have sidecars: %s. "+
+		o.Notef("note: these namespaces have Istio configuration but no valid Namespace manifest, "+
+			"so their pods are assumed to have sidecars: %s. "+
 			"Use --inject to override.",
 			strings.Join(out.Unlabelled, ", "))
 	}

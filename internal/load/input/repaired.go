@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load"
 	"github.com/mesh-audit/mesh-audit/internal/resource/release"
@@ -23,7 +25,7 @@ func (c *comparison) useLastValidVersions(ctx context.Context) error {
 	}
 	changed := c.repo.Changed(ctx, base.revision, head.revision)
 	repaired := within(failures(base.files, false), changed)
-	builds := repairedBuilds(base.files, head.files)
+	builds := release.RepairedBuilds(base.files.Releases, head.files.Releases)
 	if len(repaired)+len(builds) == 0 { // for example, a template that fails only with the values of one release
 		repaired = within(failures(base.files, true), changed)
 	}
@@ -38,18 +40,20 @@ func (c *comparison) useLastValidVersions(ctx context.Context) error {
 		}
 	}
 	stillFails := func(earlier *load.Result) bool {
-		return len(within(failures(earlier, true), repaired)) > 0 || len(repairedBuilds(earlier, head.files)) > 0
+		failsToBuild := len(release.RepairedBuilds(earlier.Releases, head.files.Releases)) > 0
+		return failsToBuild || len(within(failures(earlier, true), repaired)) > 0
 	}
 	for commit, tree := range c.repo.EarlierVersions(ctx, base.revision, outdated, maxEarlierVersions) {
 		c.repo.opened, c.baseRead = append(c.repo.opened, tree), nil
+		if commit == "" && deploysFurtherSources(builds, head.files) {
+			break
+		}
 		earlier, err := c.reread(ctx, base, tree)
 		if err != nil || stillFails(earlier.files) {
 			continue
 		}
 		c.baseRead = earlier
-		c.repairs = []result.Warning{{Source: result.Source{File: names[0]}, Text: fmt.Sprintf(
-			"The base revision is invalid because of %s. The comparison uses the last valid version of the affected files, "+
-				"from before commit %.8s, so it includes their edits since then.", strings.Join(names, ", "), commit)}}
+		c.repairs = []result.Warning{repairWarning(names, commit)}
 		c.headRead, err = c.reread(ctx, head, head.tree)
 		return err
 	}
@@ -57,14 +61,32 @@ func (c *comparison) useLastValidVersions(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// repairedBuilds returns the kustomizations, and the Flux and Argo CD resources, that cannot be built in base but do not fail in head.
-func repairedBuilds(base, head *load.Result) []release.Release {
-	fails := func(r release.Release) bool { return r.Gap.Kind == result.Unread && len(r.BuildInputs) > 0 }
-	return slices.DeleteFunc(slices.Clone(base.Releases), func(r release.Release) bool {
-		return !fails(r) || slices.ContainsFunc(head.Releases, func(other release.Release) bool {
-			return fails(other) && other.Object.Kind == r.Object.Kind && other.Object.Namespace == r.Object.Namespace && other.Name == r.Name
-		})
-	})
+// repairWarning takes a commit of revision.Repo.EarlierVersions.
+func repairWarning(invalid []string, commit string) result.Warning {
+	comparison := fmt.Sprintf("The comparison uses the last valid version of the affected files, "+
+		"from before commit %.8s, so it includes their edits since then.", commit)
+	if commit == "" {
+		comparison = "The history has no valid version of the affected files, so the comparison treats them as new."
+	}
+	text := "The base revision is invalid because of " + strings.Join(invalid, ", ") + ". " + comparison
+	return result.Warning{Source: result.Source{File: invalid[0]}, Text: text}
+}
+
+// deploysFurtherSources reports whether one of some builds declares another GitOps resource. Without that declaration,
+// the other resource's files would be read as plain manifests, and would seem to change.
+func deploysFurtherSources(builds []release.Release, files *load.Result) bool {
+	var inputs, declarations []string
+	own := sets.New[string]()
+	for _, r := range builds {
+		inputs = append(inputs, r.BuildInputs...)
+		own.Insert(r.Object.Source.File)
+	}
+	for _, o := range files.Objects {
+		if o.ManagedBy != nil && !own.Has(o.ManagedBy.Source.File) {
+			declarations = append(declarations, o.ManagedBy.Source.File)
+		}
+	}
+	return len(within(inputs, declarations)) > 0
 }
 
 // failures returns the files and directories that contain something invalid. An unreadable file, such as a Git LFS pointer,

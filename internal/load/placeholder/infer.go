@@ -15,7 +15,7 @@ func inferredIndexes(revisions ...Input) []*index {
 		}
 		indexes = indexAll(revisions)
 	}
-	lost := lostSubstitutions(revisions[0], revisions[len(revisions)-1])
+	lost := lostSubstitutions(indexes[0], indexes[len(indexes)-1])
 	given := givenValues(revisions[0], lost)
 	changed := false
 	for _, in := range revisions {

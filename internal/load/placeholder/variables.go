@@ -31,11 +31,16 @@ func (v hostValues) expand(text string) string {
 	return hostVariable.ReplaceAllStringFunc(text, func(name string) string { return cmp.Or(v[name], name) })
 }
 
-// lostSubstitutions returns the placeholders that an existing route or Gateway gains, as when a change removes postBuild.
+// lostSubstitutions returns the placeholders that an existing route or Gateway of Istio gains, as when a change removes postBuild.
 // To fill those in would hide that its hosts change. A plain manifest has no postBuild to lose: only --var substituted it.
-func lostSubstitutions(base, head Input) sets.Set[string] {
-	lost, before, after := sets.New[string](), declaredHosts(base.Files), declaredHosts(head.Files)
-	for _, o := range base.Files.Objects {
+func lostSubstitutions(base, head *index) sets.Set[string] {
+	lost, before, after := sets.New[string](), declaredHosts(base.files), declaredHosts(head.files)
+	for key, isForeign := range head.foreignResources() {
+		if isForeign {
+			delete(after, key)
+		}
+	}
+	for _, o := range base.files.Objects {
 		key := keyOf(o.Obj)
 		if o.ManagedBy != nil && len(after[key]) > 0 {
 			lost = lost.Union(placeholdersIn(after[key]).Difference(placeholdersIn(before[key])))

@@ -23,7 +23,7 @@ type Edit struct {
 	Source result.Source
 }
 
-// editedLine is an added or removed line. A removed line is located where it used to be.
+// editedLine is an added or removed line. A removed line is located where it used to be, within its YAML block.
 type editedLine struct {
 	at   result.Source
 	text string
@@ -37,8 +37,14 @@ func editedLines(start result.Source, before, after []byte) (edits []editedLine)
 	for ; len(old) > 0 && len(current) > 0 && old[0] == current[0]; first++ {
 		old, current = old[1:], current[1:]
 	}
+	following := ""
 	for len(old) > 0 && len(current) > 0 && old[len(old)-1] == current[len(current)-1] {
+		following = cmp.Or(old[len(old)-1], following)
 		old, current = old[:len(old)-1], current[:len(current)-1]
+	}
+	onlyRemoves := len(current) == 0 && len(old) > 0
+	if onlyRemoves && depthOf(following) < depthOf(old[0]) { // the following line starts another block
+		first = max(first-1, 0)
 	}
 	for _, pair := range [][2][]string{{current, old}, {old, current}} {
 		kept := map[string]int{}
@@ -55,6 +61,9 @@ func editedLines(start result.Source, before, after []byte) (edits []editedLine)
 	}
 	return edits
 }
+
+// depthOf returns the column at which a YAML line's content starts. A dash counts as indentation.
+func depthOf(line string) int { return len(line) - len(strings.TrimLeft(line, " -")) }
 
 var word = regexp.MustCompile(`[\w.-]+`)
 

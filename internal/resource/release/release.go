@@ -114,3 +114,13 @@ func (r *Release) ChangesHarmlessly(base, head []Release) bool {
 func (r *Release) IsReportedBy(gap result.Gap) bool {
 	return gap.Object == r.Gap.Object && gap.Text == r.Gap.Text
 }
+
+// RepairedBuilds returns the kustomizations, and the Flux and Argo CD resources, that cannot be built in base but do not fail in head.
+func RepairedBuilds(base, head []Release) []Release {
+	fails := func(r Release) bool { return r.Gap.Kind == result.Unread && len(r.BuildInputs) > 0 }
+	return slices.DeleteFunc(slices.Clone(base), func(r Release) bool {
+		return !fails(r) || slices.ContainsFunc(head, func(other Release) bool {
+			return fails(other) && other.Object.Kind == r.Object.Kind && other.Object.Namespace == r.Object.Namespace && other.Name == r.Name
+		})
+	})
+}

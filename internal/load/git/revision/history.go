@@ -36,6 +36,7 @@ func (r *Repo) commits(ctx context.Context, revisions ...string) (commits []stri
 
 // EarlierVersions yields the commits that changed some files, newest first. Each comes with the tree of rev in which those files
 // are as they were before that commit. The name of a directory stands for the files directly in it.
+// The commit is "" if it is the first of the history, so that the tree lacks the files.
 // It stops where a shallow clone ends. The caller must close each tree.
 func (r *Repo) EarlierVersions(ctx context.Context, rev string, names []string, limit int) iter.Seq2[string, *Tree] {
 	return func(yield func(string, *Tree) bool) {
@@ -54,6 +55,9 @@ func (r *Repo) EarlierVersions(ctx context.Context, rev string, names []string, 
 			earlier, missing := r.listFiles(ctx, commit+"^", isNamed)
 			if err != nil || missing != nil && r.isShallow(ctx) { // otherwise, it is the first commit
 				return
+			}
+			if missing != nil {
+				commit = ""
 			}
 			tree, err := r.parseTree(ctx, others+earlier)
 			if err != nil || !yield(commit, tree) {
