@@ -394,7 +394,7 @@ func TestFileInNoEnvironmentNamesNone(t *testing.T) {
 func TestFirstCommitHasNoValidVersion(t *testing.T) {
 	route := routeFromOutside("data/stock", "stock.example.com", "stock")
 	base := repository{"mesh.yaml": openMesh + gatewayWithHosts("LoadBalancer", "'*'"), "route.yaml": strings.Replace(route, "http:", "http: [", 1)}
-	expectText(t, reportOfCommits(t, base, base.with(repository{"route.yaml": route})), `has no valid version`, `!last valid`)
+	expectText(t, reportOfCommits(t, base, base.with(repository{"route.yaml": route})), `No commit has a valid version`, `!last valid`)
 }
 
 func TestRepairedFirstBuildChangesNoRelease(t *testing.T) {
@@ -407,6 +407,11 @@ func TestRepairedFirstBuildChangesNoRelease(t *testing.T) {
 	}
 	report := reportOfCommits(t, base, base.with(repository{"overlay/kustomization.yaml": "resources: [wiki.yaml]\n"}))
 	expectText(t, report, `missing\.yaml`, `!BREAKING`, `!Release wiki changed`, `!treats them as new`)
+
+	base["cluster/all.yaml"] = openMesh + gatewayWithHosts("LoadBalancer", "'*'")
+	base["overlay/wiki.yaml"] = fluxPath("wiki", "")
+	report = reportOfCommits(t, base, base.with(repository{"overlay/kustomization.yaml": "resources: [wiki.yaml]\n"}))
+	expectText(t, report, `treats them as new`, `!BREAKING|INCOMPLETE`)
 }
 
 func TestPostBuildOfAnotherControllersGatewayIsIrrelevant(t *testing.T) {
@@ -425,8 +430,8 @@ func TestPostBuildOfAnotherControllersGatewayIsIrrelevant(t *testing.T) {
 func TestRemovedLastEntryIsCitedInItsList(t *testing.T) {
 	const template = "apiVersion: v1\nkind: Service\nmetadata: {name: cart, namespace: shop}\n" +
 		"spec: {ports: {{ toJson .Values.ports }}, selector: {app: {{ .Values.app }}}}\n---\n"
-	base := chartWith("ports:\n- {name: http, port: 80}\n- {name: http-admin, port: 81}\napp: web\n", template+openMesh)
-	report := reportOfCommits(t, base, base.with(repository{"chart/values.yaml": "ports:\n- {name: http, port: 80}\napp: web\n"}))
+	base := chartWith("ports:\n- {name: http, port: 80}\n\n- {name: http-admin, port: 81}\napp: web\n", template+openMesh)
+	report := reportOfCommits(t, base, base.with(repository{"chart/values.yaml": "ports:\n- {name: http, port: 80}\n\napp: web\n"}))
 	expectText(t, report, `Service shop/cart changed \(chart/values\.yaml:2\)`)
 }
 
@@ -448,4 +453,12 @@ func TestFailedSourceCausesNoLintNote(t *testing.T) {
 	commitAll(t, base, base.with(repository{"edge/kustomization.yaml": "resources: [gateway.yaml, missing.yaml]\n"}))
 	_, report, _ := run(t, "diff", "--base", "HEAD^", "-f", "cluster", "--fail-on", "lost")
 	expectText(t, oneLine(report), `INCOMPLETE`, `!ew lint finding`)
+}
+
+func TestGuessedNamespaceOfAGatewayChartIsStated(t *testing.T) {
+	base := repository{"mesh.yaml": openMesh, "ingress/Chart.yaml": "{apiVersion: v2, name: ingress, version: 1.0.0, " +
+		"dependencies: [{name: gateway, version: 1.27.0, repository: 'https://istio-release.storage.googleapis.com/charts'}]}"}
+	commitAll(t, base, base.with(repository{"more.yaml": httpApplication("data/more")}))
+	_, report, _ := run(t, "diff", "--base", "HEAD^", "-f", ".", "-R", "--allow-network=false", "--all")
+	expectText(t, oneLine(report), `assumed to be installed in namespace istio-system`)
 }

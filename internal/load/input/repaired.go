@@ -3,10 +3,12 @@ package input
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
-	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 	"github.com/mesh-audit/mesh-audit/internal/load"
@@ -45,12 +47,12 @@ func (c *comparison) useLastValidVersions(ctx context.Context) error {
 	}
 	for commit, tree := range c.repo.EarlierVersions(ctx, base.revision, outdated, maxEarlierVersions) {
 		c.repo.opened, c.baseRead = append(c.repo.opened, tree), nil
-		if commit == "" && deploysFurtherSources(builds, head.files) {
-			break
-		}
 		earlier, err := c.reread(ctx, base, tree)
 		if err != nil || stillFails(earlier.files) {
 			continue
+		}
+		if commit == "" && len(builds) > 0 && misreadsManagedFiles(earlier.files, head.files) {
+			break
 		}
 		c.baseRead = earlier
 		c.repairs = []result.Warning{repairWarning(names, commit)}
@@ -66,27 +68,33 @@ func repairWarning(invalid []string, commit string) result.Warning {
 	comparison := fmt.Sprintf("The comparison uses the last valid version of the affected files, "+
 		"from before commit %.8s, so it includes their edits since then.", commit)
 	if commit == "" {
-		comparison = "The history has no valid version of the affected files, so the comparison treats them as new."
+		comparison = "No commit has a valid version of all the affected files, so the comparison treats them as new."
 	}
 	text := "The base revision is invalid because of " + strings.Join(invalid, ", ") + ". " + comparison
 	return result.Warning{Source: result.Source{File: invalid[0]}, Text: text}
 }
 
-// deploysFurtherSources reports whether one of some builds declares another GitOps resource. Without that declaration,
-// the other resource's files would be read as plain manifests, and would seem to change.
-func deploysFurtherSources(builds []release.Release, files *load.Result) bool {
-	var inputs, declarations []string
-	own := sets.New[string]()
-	for _, r := range builds {
-		inputs = append(inputs, r.BuildInputs...)
-		own.Insert(r.Object.Source.File)
-	}
-	for _, o := range files.Objects {
-		if o.ManagedBy != nil && !own.Has(o.ManagedBy.Source.File) {
-			declarations = append(declarations, o.ManagedBy.Source.File)
+// misreadsManagedFiles reports whether a base without some builds reads a file as plain manifests, although a GitOps resource
+// deploys that file with another result, such as another namespace. The comparison would report a change that never happens.
+func misreadsManagedFiles(base, head *load.Result) bool {
+	managed := map[string][]load.Object{} // by file
+	for _, o := range head.Objects {
+		if o.ManagedBy != nil {
+			managed[o.Source.File] = append(managed[o.Source.File], o)
 		}
 	}
-	return len(within(inputs, declarations)) > 0
+	return slices.ContainsFunc(base.Objects, func(plain load.Object) bool {
+		deployed := managed[plain.Source.File]
+		isSame := func(o load.Object) bool { return reflect.DeepEqual(essenceOf(o), essenceOf(plain)) }
+		return plain.ManagedBy == nil && len(deployed) > 0 && !slices.ContainsFunc(deployed, isSame)
+	})
+}
+
+// essenceOf omits the labels and annotations, to which GitOps tools add their own.
+func essenceOf(o load.Object) []any {
+	content, _ := runtime.DefaultUnstructuredConverter.ToUnstructured(o.Obj) // it was decoded from JSON
+	u := unstructured.Unstructured{Object: content}
+	return []any{u.GetKind(), u.GetNamespace(), u.GetName(), content["spec"]}
 }
 
 // failures returns the files and directories that contain something invalid. An unreadable file, such as a Git LFS pointer,

@@ -33,18 +33,24 @@ type editedLine struct {
 // editedLines compares two versions of a text that starts at a location. It ignores comments and the order of lines.
 func editedLines(start result.Source, before, after []byte) (edits []editedLine) {
 	old, current := strings.Split(string(before), "\n"), strings.Split(string(after), "\n")
+	lines := current
 	first, last := 0, bytes.Count(bytes.TrimRight(after, "\n"), []byte("\n"))
 	for ; len(old) > 0 && len(current) > 0 && old[0] == current[0]; first++ {
 		old, current = old[1:], current[1:]
 	}
 	following := ""
 	for len(old) > 0 && len(current) > 0 && old[len(old)-1] == current[len(current)-1] {
-		following = cmp.Or(old[len(old)-1], following)
+		if line := old[len(old)-1]; hasContent(line) {
+			following = line
+		}
 		old, current = old[:len(old)-1], current[:len(current)-1]
 	}
 	onlyRemoves := len(current) == 0 && len(old) > 0
 	if onlyRemoves && depthOf(following) < depthOf(old[0]) { // the following line starts another block
 		first = max(first-1, 0)
+		for first > 0 && !hasContent(lines[first]) {
+			first--
+		}
 	}
 	for _, pair := range [][2][]string{{current, old}, {old, current}} {
 		kept := map[string]int{}
@@ -52,14 +58,20 @@ func editedLines(start result.Source, before, after []byte) (edits []editedLine)
 			kept[line]++
 		}
 		for i, line := range pair[0] {
-			text := strings.TrimSpace(line)
-			if kept[line]--; kept[line] < 0 && text != "" && text[0] != '#' {
+			kept[line]--
+			if kept[line] < 0 && hasContent(line) {
 				number := max(start.Line, 1) + min(first+min(i, len(current)), last)
-				edits = append(edits, editedLine{result.Source{File: start.File, Line: number}, text, after})
+				edits = append(edits, editedLine{result.Source{File: start.File, Line: number}, strings.TrimSpace(line), after})
 			}
 		}
 	}
 	return edits
+}
+
+// hasContent is false for a blank line or a comment.
+func hasContent(line string) bool {
+	text := strings.TrimSpace(line)
+	return text != "" && text[0] != '#'
 }
 
 // depthOf returns the column at which a YAML line's content starts. A dash counts as indentation.
