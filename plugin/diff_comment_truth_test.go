@@ -393,7 +393,8 @@ func TestFileInNoEnvironmentNamesNone(t *testing.T) {
 
 func TestFirstCommitHasNoValidVersion(t *testing.T) {
 	route := routeFromOutside("data/stock", "stock.example.com", "stock")
-	base := repository{"mesh.yaml": openMesh + gatewayWithHosts("LoadBalancer", "'*'"), "route.yaml": strings.Replace(route, "http:", "http: [", 1)}
+	invalid := strings.Replace(route, "http:", "http: [", 1)
+	base := repository{"mesh.yaml": openMesh + gatewayWithHosts("LoadBalancer", "'*'"), "route.yaml": invalid}
 	expectText(t, reportOfCommits(t, base, base.with(repository{"route.yaml": route})), `No commit has a valid version`, `!last valid`)
 }
 
@@ -418,7 +419,8 @@ func TestPostBuildOfAnotherControllersGatewayIsIrrelevant(t *testing.T) {
 	const postBuild = ", postBuild: {substituteFrom: [{kind: ConfigMap, name: site}]}"
 	base := repository{
 		"cluster/all.yaml": fluxPath("edge", "") + fluxPath("cilium", postBuild),
-		"edge/edge.yaml":   openMesh + gatewayWithHosts("LoadBalancer", "'*.${DOMAIN}'") + routeFromOutside("shop/site", "'www.${DOMAIN}'", "web"),
+		"edge/edge.yaml":   openMesh + gatewayWithHosts("LoadBalancer", "'*.${DOMAIN}'"),
+		"edge/site.yaml":   routeFromOutside("shop/site", "'www.${DOMAIN}'", "web"),
 		"cilium/gateway.yaml": customResource("gateway.networking.k8s.io/v1", "Gateway", "ops/other",
 			"gatewayClassName: cilium, listeners: [{name: http, port: 80, protocol: HTTP, hostname: '*.${DOMAIN}'}]"),
 	}
@@ -439,7 +441,8 @@ func TestFailureStatesTheAssumptionForARollout(t *testing.T) {
 	mesh := openMesh + meshtest.Object("VirtualService", "ops/site", "hosts: [cart.shop.svc.cluster.local]",
 		"http: [{route: [{destination: {host: cart.shop.svc.cluster.local}}]}]")
 	rollout := cartWith("argoproj.io/v1alpha1", "Rollout", "strategy: {canary: {trafficRouting: {istio: {virtualService: {name: site}}}}}")
-	comment := commentFor(t, mesh+cartWith("apps/v1", "Deployment", "replicas: 1")+httpApplication("data/old"), mesh+rollout, "--fail-on", "lost")
+	before := mesh + cartWith("apps/v1", "Deployment", "replicas: 1") + httpApplication("data/old")
+	comment := commentFor(t, before, mesh+rollout, "--fail-on", "lost")
 	expectText(t, comment, `BREAKING`, `the Rollout cannot start without it`)
 }
 
