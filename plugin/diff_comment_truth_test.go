@@ -395,7 +395,7 @@ func TestFirstCommitHasNoValidVersion(t *testing.T) {
 	route := routeFromOutside("data/stock", "stock.example.com", "stock")
 	invalid := strings.Replace(route, "http:", "http: [", 1)
 	base := repository{"mesh.yaml": openMesh + gatewayWithHosts("LoadBalancer", "'*'"), "route.yaml": invalid}
-	expectText(t, reportOfCommits(t, base, base.with(repository{"route.yaml": route})), `No commit has a valid version`, `!last valid`)
+	expectText(t, reportOfCommits(t, base, base.with(repository{"route.yaml": route})), `No commit has a valid version`, `!before commit`)
 }
 
 func TestRepairedFirstBuildChangesNoRelease(t *testing.T) {

@@ -127,7 +127,7 @@ func (c *Comparison) checkServicesWithoutPods() {
 		if pods := head.Inventory().Workloads(ref.Namespace); pods.Presence == inventory.Unknown {
 			c.gaps.Block("service-pods-missing", in.Ref(),
 				effect.Problem("the change removes this Service or edits its selector or ports, so requests might no longer reach its pods.").
-					Explain("The workload of those pods is not in the input, and %s.", effect.Wording(pods.Reason)).
+					Explain("The input has no workload that its selector matches, and %s.", effect.Wording(pods.Reason)).
 					Next("%s", effect.Wording(pods.NextStep)))
 		}
 	}

@@ -2,6 +2,7 @@ package lint
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -33,6 +34,9 @@ var gatewayAPIWithoutEffect = &Rule{
 				Message: "istiod ignores " + strings.TrimPrefix(idle.Field+" of ", " of ") + refText(idle.Object),
 				Cause:   sentence(idle.Text),
 			}
+			if selectsListener.MatchString(idle.Field) {
+				f.Message = "istiod does not attach " + refText(idle.Object) + " to a parent, because of " + idle.Field
+			}
 			if serves := append([]string{snapshot.GatewayKind}, routing...); slices.Contains(serves, idle.Object.Kind) && len(p.partsOf(idle.Object)) == 0 {
 				f.Severity = result.SeverityError // its hosts are served by nobody, or by others
 			}
@@ -50,3 +54,6 @@ var gatewayAPIWithoutEffect = &Rule{
 		}
 	},
 }
+
+// selectsListener matches the fields of a route that must fit a listener. Otherwise, istiod rejects the whole reference to the parent.
+var selectsListener = regexp.MustCompile(`^spec\.(hostnames|parentRefs\[\d+\]\.(sectionName|port))$`)

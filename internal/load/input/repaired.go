@@ -65,8 +65,8 @@ func (c *comparison) useLastValidVersions(ctx context.Context) error {
 
 // repairWarning takes a commit of revision.Repo.EarlierVersions.
 func repairWarning(invalid []string, commit string) result.Warning {
-	comparison := fmt.Sprintf("The comparison uses the last valid version of the affected files, "+
-		"from before commit %.8s, so it includes their edits since then.", commit)
+	comparison := fmt.Sprintf("The comparison starts from the state of the affected files "+
+		"before commit %.8s, so it includes their edits since then.", commit)
 	if commit == "" {
 		comparison = "No commit has a valid version of all the affected files, so the comparison treats them as new."
 	}
