@@ -123,7 +123,7 @@ func TestCauseIsTheEditedLine(t *testing.T) {
 		with(repository{"route.yaml": "", "release.yaml": localRelease("shop/app", "")})
 	for cause, revisions := range map[string][]repository{
 		"app/kustomization.yaml:6": {overlay, overlay.edited(t, "app/kustomization.yaml", "a.example", "b.example")},
-		"app/kustomization.yaml:2": {overlay, overlay.edited(t, "app/kustomization.yaml", "- route.yaml\n", "")},
+		"app/kustomization.yaml:1": {overlay, overlay.edited(t, "app/kustomization.yaml", "- route.yaml\n", "")},
 		"app/kustomization.yaml:8": {overlay, overlay.edited(t, "app/kustomization.yaml", "shop", "edge")},
 		"app/patch.yaml:3":         {overlay, overlay.edited(t, "app/patch.yaml", "edge/public", "mesh")},
 		"app/route.yaml":           {overlay, overlay.edited(t, "app/route.yaml", "80", "81").edited(t, "app/patch.yaml", "replace", "test")},
