@@ -59,3 +59,17 @@ func TestFailureSaysThatTheGatewaysNamespaceIsAssumed(t *testing.T) {
 	report := reportOfCommits(t, base, base.with(repository{"route.yaml": strings.Replace(route, "host: web", "subset: v2, host: web", 1)}))
 	expectText(t, report, `gateway istio-system/istio-ingressgateway \(its namespace is assumed\)`)
 }
+
+func TestUnreadInputHidesNoNewPublicHost(t *testing.T) {
+	mesh := openMesh + gatewayWithHosts("LoadBalancer", "'*'")
+	route := routeFromOutside("data/stock", "stock.example.com", "stock")
+	invalid := meshtest.Object("VirtualService", "shop/other", "hosts: 5")
+	const warning = `data/stock becomes reachable from outside the cluster, without a token unless the input that could not be read requires`
+	expectText(t, commentFor(t, mesh, mesh+route+invalid), warning)
+	expectText(t, commentFor(t, mesh+invalid, mesh+route+invalid), `data/stock becomes reachable`)
+
+	broken := strings.Replace(route, "[stock.example.com]", "5", 1)
+	expectText(t, commentFor(t, mesh+broken, mesh+route), `!becomes reachable`)
+	policy := meshtest.Object("AuthorizationPolicy", "data/closed", "action: DENY, rules: [{}]")
+	expectText(t, commentFor(t, mesh+route+policy, mesh+route+strings.Replace(policy, "[{}]", "5", 1)), `!becomes reachable`)
+}

@@ -158,7 +158,7 @@ func expectText(t *testing.T, text string, patterns ...string) {
 func failureRank(c *result.CallChange) (rank int) {
 	isTelemetry := c.Call.Host == "otel.tools.svc.cluster.local"
 	isPublic := c.From.Kind == result.Router && !c.Call.ByProxy
-	for _, holds := range []bool{c.After.Share > 0.999, isPublic || len(c.KnownClients) > 0, !isTelemetry} {
+	for _, holds := range []bool{isPublic || len(c.KnownClients) > 0, c.After.Share > 0.999, !isTelemetry} {
 		rank *= 2
 		if holds {
 			rank++

@@ -40,6 +40,7 @@ var guardTexts = map[guards]string{
 const (
 	unknownGateway = "its gateway"
 	unknownIngress = "its Ingress"
+	unknownInput   = "the input that could not be read"
 	unknownPods    = "its workload, which is not in the input,"
 )
 

@@ -108,6 +108,7 @@ func (r *risks) outsideRoutes(ctx context.Context, d *result.Diff) []result.Warn
 		}
 	}
 	var found []result.Warning
+	hasUnreadInput := !r.canCheckDeclarations()
 	addresses := map[string][]publicAddress{} // by problem
 	byName := func(a, b outsideHost) int {
 		return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.namespace, b.namespace))
@@ -120,7 +121,14 @@ func (r *risks) outsideRoutes(ctx context.Context, d *result.Diff) []result.Warn
 		r.traceIngresses(ctx, host.name, sides)
 		for _, name := range slices.Sorted(maps.Keys(sides[reach.Head])) {
 			p := sides[reach.Head][name]
-			problem := p.problem(r.predecessorsOf(p, sides), d)
+			earlier := r.predecessorsOf(p, sides)
+			if hasUnreadInput {
+				if len(earlier) > 0 || p.wasDenied || !hasEditedInput(d, p.source) { // the head might only lack a guard or a route
+					continue
+				}
+				p.unknowns = append(p.unknowns, unknownInput)
+			}
+			problem := p.problem(earlier, d)
 			if problem == "" {
 				continue
 			}
@@ -138,6 +146,10 @@ func (r *risks) outsideRoutes(ctx context.Context, d *result.Diff) []result.Warn
 	}
 	slices.SortStableFunc(found, func(a, b result.Warning) int { return cmp.Compare(a.Text, b.Text) })
 	return found
+}
+
+func hasEditedInput(d *result.Diff, source result.Source) bool {
+	return slices.ContainsFunc(d.Inputs, func(in result.Input) bool { return in.Head.Source == source && in.Change != result.InputUnread })
 }
 
 // isPublic assumes that a gateway is public if the input lacks its Service, or if one mesh lacks the annotations of load balancers.

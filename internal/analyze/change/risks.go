@@ -56,12 +56,22 @@ func (r *risks) record(d *reach.Difference) {
 }
 
 // warnings needs the requests of the report, because it omits what they already state. The receiver can be nil.
-// It returns none if input is unread, because the base might then already have the route, the import or the entry.
+// Unread input can have the route, the import or the entry, so it leaves only the warnings for edited routes from outside.
 func (r *risks) warnings(ctx context.Context, d *result.Diff) []result.Warning {
-	if r == nil || !r.canCheckDeclarations() {
+	switch {
+	case r == nil || r.comparison == nil || isUnreadOnlyInBase(d):
 		return nil
+	case !r.canCheckDeclarations():
+		return r.outsideRoutes(ctx, d)
 	}
 	return slices.Concat(r.outsideRoutes(ctx, d), r.deniedImports(ctx, d), r.movedTargetPorts(), r.capturedPorts(d))
+}
+
+// isUnreadOnlyInBase reports a change that repairs some input. Each resource of that input then looks new.
+func isUnreadOnlyInBase(d *result.Diff) bool {
+	isDocument := func(document result.Diagnostic) bool { return document.Blocking() && document.Side == "base" }
+	isSource := func(g result.Gap) bool { return g.Kind == result.Unread && g.Side == "base" }
+	return slices.ContainsFunc(d.Diagnostics, isDocument) || slices.ContainsFunc(d.Gaps, isSource)
 }
 
 func riskWarning(code result.WarningCode, source result.Source, message effect.Message) result.Warning {
