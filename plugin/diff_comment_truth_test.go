@@ -49,10 +49,10 @@ func TestIngressToAnUnknownBackend(t *testing.T) {
 	remote, route := chart("data"), ingress("data")
 	service := meshtest.Object("Service", "data/console", "selector: {app: console}, ports: [{name: http, port: 80}]")
 	plain := "---\napiVersion: v1\nkind: Namespace\nmetadata: {name: tools}\n" + chart("tools")
-	const open = `^data/console becomes reachable .* its workload, which is not in the input, requires one, at console\.example\.com\.$`
+	const open = ` becomes reachable .* its workload, which is not in the input, requires one, at console\.example\.com\.$`
 	runRiskCases(t, openMesh, map[string]riskCase{
-		"Service in another chart": {remote, remote + route, open},
-		"pods in another chart":    {remote + service, remote + service + route, open},
+		"Service in another chart": {remote, remote + route, `^data/console, if it exists,` + open},
+		"pods in another chart":    {remote + service, remote + service + route, `^data/console` + open},
 		"its manifests are added":  {remote + route, remote + route + httpApplication("data/console"), ""},
 		"outside the mesh":         {plain, plain + ingress("tools"), ""},
 	})
@@ -361,7 +361,8 @@ func TestFindingsShareTheirAccessRows(t *testing.T) {
 	}
 	mesh += strings.Replace(routeFromOutside("shop/site", "www.example.com", "web"), "http: [", "http: ["+routes, 1)
 	_, text := diffManifests(t, mesh, mesh+policies)
-	expectText(t, oneLine(text), `www.example.com/app0`, `www.example.com/app1`, `outside, via`, `!outside, via.*outside, via`)
+	expectText(t, oneLine(text), `www.example.com/app0`, `www.example.com/app1`,
+		`~ the clients of gateway ops/ingress`, `!~ the clients of gateway.*~ the clients of gateway`, `!outside, via`)
 }
 
 func TestTotalNamesRemovedProxies(t *testing.T) {

@@ -207,3 +207,48 @@ func TestFailedBuildDoesNotShowThatAFileIsUnread(t *testing.T) {
 		expectText(t, strings.Join(strings.Fields(report), " "), want)
 	}
 }
+
+func TestCommandWithHiddenVariables(t *testing.T) {
+	base := storefront.with(repository{"route.yaml": publicRoute("shop/web", "www.${DOMAIN}", "web")})
+	commitAll(t, base, base.with(repository{"route.yaml": ""}))
+	check := []string{"diff", "--base", "HEAD^", "-f", ".", "--fail-on", "lost", "--accepted", "accepted", "--var"}
+	_, report, _ := run(t, append(check, "DOMAIN=example.com")...)
+	expectText(t, report, `# Replace each VALUE with the value that the check uses\.\n +kubectl`, `DOMAIN=VALUE`)
+	status, files, problem := run(t, append(check, "DOMAIN=VALUE", "--accept", "Retired")...)
+	if status != 2 || files != "" || !strings.Contains(problem, "replace VALUE") {
+		t.Errorf("as printed: exit status %d, want 2\n%s%s", status, files, problem)
+	}
+}
+
+func TestErrorWithOtherValuesCitesTheTemplate(t *testing.T) {
+	const template = "chart/templates/all.yaml"
+	base := storefront.with(chartWith("{public: false}", "{{ if .Values.public }}\n"+storefront["route.yaml"]+"{{ end }}")).
+		with(repository{"route.yaml": "", "chart/values-prod.yaml": "{public: true}"})
+	report := reportOfCommits(t, base, base.edited(t, template, "timeout: 10s", "timeout: [10s]"))
+	expectText(t, report, `with the Helm values in chart/values-prod\.yaml`, `Cause: chart/templates/all\.yaml`, `Next: Correct this error\.`)
+	report = reportOfCommits(t, base, base.edited(t, template, "number: 80", "number: 81"))
+	expectText(t, report, `with the Helm values in chart/values-prod\.yaml`, `!Correct this error`)
+}
+
+// Without the build, the base lacks the policy, and has the release wiki in another namespace.
+func TestFailedBaseBuildShowsNoEdit(t *testing.T) {
+	repaired := storefront.with(repository{
+		"flux.yaml": fluxPath("apps", ""), "apps/kustomization.yaml": "resources: [docs.yaml, deny.yaml]",
+		"apps/docs.yaml": fluxPath("docs", ", targetNamespace: docs"), "docs/wiki.yaml": remoteRelease("default/wiki", "{}"),
+		"apps/deny.yaml":  meshtest.Object("NetworkPolicy", "docs/deny", "podSelector: {}"),
+		"search.yaml":     remoteRelease("docs/search", "{}"),
+		"wiki-route.yaml": publicRoute("docs/wiki", "wiki.example.com", "wiki"),
+	})
+	t.Chdir(t.TempDir())
+	repaired.edited(t, "apps/kustomization.yaml", "]", ", absent.yaml]").write(t, "old")
+	repaired.edited(t, "search.yaml", "1.0.0", "2.0.0").write(t, "new")
+	_, report, _ := run(t, "diff", "old", "new", "-R", "--fail-on", "lost", "--allow-network=false", "--all")
+	expectText(t, oneLine(report), `this policy might have changed`, `!this policy changed`,
+		`Release wiki might have changed[^.]*depends on Service wiki`, `!Release search [^.]*depends on Service wiki`)
+}
+
+func TestDefaultReplicaCountIsNotQuoted(t *testing.T) {
+	stopped := openMesh + cartWith("apps/v1", "Deployment", "replicas: 0")
+	expectText(t, commentFor(t, openMesh+cartWith("apps/v1", "Deployment", "paused: false"), stopped), `spec\.replicas is now 0`, `!1 -> 0`)
+	expectText(t, commentFor(t, openMesh+cartWith("apps/v1", "Deployment", "replicas: 3"), stopped), `spec\.replicas: 3 -> 0`)
+}

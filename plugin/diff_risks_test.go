@@ -154,7 +154,8 @@ func TestPairsOfPublicHostsAndServices(t *testing.T) {
 		"new rule without the port":  {public + route, public + avoidable + route, `^data/stock has a policy that external clients avoid`},
 		"stated as opened access":    {public + guarded + route, public + tokens + route, ""},
 		"pods in another chart": {public + remoteChart, public + remoteChart + routeFromOutside("data/console", "console.example.com", "console"),
-			`^data/console becomes reachable .* unless its workload, which is not in the input, requires one, at console.example.com`},
+			`^data/console, if it exists, becomes reachable .* ` +
+				`unless its workload, which is not in the input, requires one, at console.example.com`},
 	})
 	t.Run("access", func(t *testing.T) {
 		for policy, isAvoidable := range map[string]bool{guarded: false, avoidable: true} {

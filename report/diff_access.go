@@ -185,7 +185,16 @@ func (v *diffView) rowClients(t *targetChanges, a *result.AccessChange, most int
 }
 
 func (v *diffView) changedClients(a *result.AccessChange, most int) string {
-	return clientsText(a.ClientKind, v.clients[a.ClientGroup], most)
+	group := v.clients[a.ClientGroup]
+	if a.ClientKind == result.ClientExternal && !slices.Contains(group.Patterns, result.ExternalClients) {
+		return gatewayClientsText(group.Clients, most)
+	}
+	return clientsText(a.ClientKind, group, most)
+}
+
+// gatewayClientsText does not say where the clients are, because a gateway need not be reachable from outside the cluster.
+func gatewayClientsText(gateways []string, most int) string {
+	return "the clients of " + verb(len(gateways), "gateway ", "gateways ") + listText(gateways, most)
 }
 
 var accessMarkers = map[result.AccessChangeKind]string{

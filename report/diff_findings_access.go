@@ -57,7 +57,7 @@ func accessTopic(row *result.AccessChange) string {
 	return topicOf(row.Change, row.Before, row.After, row.Affected)
 }
 
-// gainingClients names the gateways if all requests pass one, because a gateway need not be reachable from outside the cluster.
+// gainingClients names the gateways if all requests pass one.
 func (v *diffView) gainingClients(calls []*result.CallChange) string {
 	var gateways []string
 	for _, c := range calls {
@@ -70,7 +70,7 @@ func (v *diffView) gainingClients(calls []*result.CallChange) string {
 	if len(gateways) == 0 { // a report of an earlier release
 		return v.clientNames(calls)
 	}
-	return "the clients of " + verb(len(gateways), "gateway ", "gateways ") + listText(gateways, namedClients)
+	return gatewayClientsText(gateways, namedClients)
 }
 
 // accessNotes has one line for all hosts that are opened to the same clients in the same way.

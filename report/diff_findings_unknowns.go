@@ -20,6 +20,13 @@ type messageReason struct {
 	gap    result.Gap
 }
 
+func (m messageReason) cause() result.Ref {
+	if at := m.gap.Message.ErrorAt; at.File != "" {
+		return result.Ref{Kind: "File", Name: at.File, Source: at}
+	}
+	return m.gap.Object
+}
+
 // messageProblems describes the reasons that have their own message. Equal messages share a finding.
 func (v *diffView) messageProblems(first result.DiffReason) (list []*changeFinding) {
 	reasons := v.reasonsWith(func(r result.DiffReason) bool { return hasMessage(r) && r.Decides })
@@ -76,11 +83,11 @@ func (v *diffView) messageProblem(alike []messageReason, doubtful []*result.Call
 	f := &changeFinding{
 		label: textui.Incomplete, severity: unknownResult, decides: decides, isAcceptable: true, topic: problem,
 		requests: doubtful, hasExamples: len(doubtful) > 0,
-		causes: distinct(mapped(alike, func(m messageReason) result.Ref { return m.gap.Object })),
+		causes: distinct(mapped(alike, messageReason.cause)),
 	}
 	in := v.sharedCause()
 	hasOneEdit := in != nil && len(alike) == 1
-	citesEdit := hasOneEdit && (in.Ref() == g.Object || locationOf(g.Object) == "")
+	citesEdit := hasOneEdit && (in.Ref() == alike[0].cause() || locationOf(g.Object) == "")
 	if citesEdit {
 		f.causes = v.sharedCauseRefs()
 	}

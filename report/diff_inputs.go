@@ -74,7 +74,7 @@ func fieldsText(fields []result.FieldChange) string {
 	const most = 3
 	var texts []string
 	for _, f := range fields[:min(most, len(fields))] {
-		texts = append(texts, cmp.Or(routeChangeText(f, fields), f.Path+": "+valueText(f.Before)+" -> "+valueText(f.After)))
+		texts = append(texts, cmp.Or(routeChangeText(f, fields), fieldEditText(f)))
 	}
 	if rest := len(fields) - most; rest > 0 {
 		texts = append(texts, count(rest, "more field", "more fields"))
@@ -83,6 +83,14 @@ func fieldsText(fields []result.FieldChange) string {
 		return ""
 	}
 	return ": " + strings.Join(texts, "; ")
+}
+
+// fieldEditText omits a previous count of one replica, which is also the default for a workload that leaves the count to an autoscaler.
+func fieldEditText(f result.FieldChange) string {
+	if f.Path == "spec.replicas" && f.Before == "1" {
+		return f.Path + " is now " + valueText(f.After)
+	}
+	return f.Path + ": " + valueText(f.Before) + " -> " + valueText(f.After)
 }
 
 // valueText is a value of a field, cut if it is long.

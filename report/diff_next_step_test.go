@@ -85,3 +85,24 @@ func TestStoredGapGetsTheDefaultStepOfItsKind(t *testing.T) {
 		}
 	}
 }
+
+func TestNextNamesNoPartOfManyPossibleCauses(t *testing.T) {
+	for unconfirmed, want := range map[bool]string{true: "the change.", false: "the change to Deployment"} {
+		call := result.CallChange{Fate: result.CallFails, Host: "a", Call: result.Call{Host: "a"}, Seen: true, Unconfirmed: unconfirmed}
+		d := diffWith(nil)
+		for _, name := range []string{"a", "b", "c", "d"} {
+			ref := result.Ref{Kind: "Deployment", Namespace: "shop", Name: name}
+			d.Inputs = append(d.Inputs, result.Input{ID: name, Kind: result.InputObject, Change: "changed", Base: ref, Head: ref})
+			call.Causes = append(call.Causes, name)
+		}
+		d.Calls = append(d.Calls, call)
+		gate.Diff(d, nil)
+		var text strings.Builder
+		if err := report.Diff(&text, d, report.DiffOptions{}); err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(text.String(), "Next: Correct or revert "+want) {
+			t.Errorf("want %q in:\n%s", want, &text)
+		}
+	}
+}

@@ -234,6 +234,11 @@ func (v *diffView) clientNames(calls []*result.CallChange) string {
 			names = append(names, group.Patterns...)
 		}
 	}
+	for i, name := range names {
+		if name == result.PodsWithoutProxy {
+			names[i] = "pods without a proxy"
+		}
+	}
 	if !hasAll {
 		return listText(distinct(names), namedClients)
 	}

@@ -98,6 +98,7 @@ func assumeIngressRule(n *dataplane.Network, rule *dataplane.IngressRule, list p
 	p := list.of(n, &dataplane.Service{Config: &snapshot.Config[*corev1.ServiceSpec]{Meta: meta, Spec: &corev1.ServiceSpec{}}})
 	p.arrivals = append(p.arrivals, arrival{path: cmp.Or(rule.Path, rootPath)})
 	p.unknowns = lists.AppendNew(p.unknowns, unknownPods)
+	p.isAssumed = rule.Service() == nil || rule.Service().Placeholder()
 	p.addIngress(rule)
 }
 

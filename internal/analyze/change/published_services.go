@@ -45,6 +45,8 @@ type publication struct {
 	sharesWith sets.Set[string]
 	// unknowns are the parts of the path that the input lacks, and that might require a token.
 	unknowns []string
+	// isAssumed is true if the input lacks the Service, so that its name can be a mistake.
+	isAssumed bool
 	// isBroken is true if a request fails for another reason than a denial, or if its outcome is unknown.
 	isBroken bool
 	// wasDenied is true if the base routes one of the requests, and then denies it.
@@ -58,7 +60,7 @@ func (list publications) of(n *dataplane.Network, svc *dataplane.Service) *publi
 	host := n.Host(svc)
 	if list[host] == nil {
 		name := appPort{namespace: svc.Namespace, app: rolloutSuffix.ReplaceAllString(svc.Name, "")}
-		list[host] = &publication{service: svc, servers: sets.New(name), sharesWith: sets.New[string]()}
+		list[host] = &publication{service: svc, servers: sets.New(name), sharesWith: sets.New[string](), isAssumed: svc.Placeholder()}
 	}
 	return list[host]
 }
@@ -291,6 +293,9 @@ func (p *publication) problem(earlier []*publication, d *result.Diff) string {
 		wasBroken = wasBroken || old.isBroken
 	}
 	name := p.service.Namespace + "/" + p.service.Name
+	if p.isAssumed {
+		name += ", if it exists,"
+	}
 	isOpened := len(before) == 0 && !wasBroken || len(before) > 0 && isWeaker(p.arrivals, before)
 	gainsBypass := hasBypass(p.arrivals) && !hasBypass(before)
 	isAdmitted := func(c result.CallChange) bool { return c.Host == p.callHost && c.Admitted() }

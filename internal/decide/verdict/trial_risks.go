@@ -123,6 +123,9 @@ func trialCondition(t render.Trial, namespace string) string {
 	case render.WithValues:
 		return "With the Helm values in " + files
 	case render.WithoutAdopted:
+		if len(t.Files) > 1 {
+			return "If " + files + " are new to the cluster"
+		}
 		return "If " + files + " is new to the cluster"
 	case render.WithGatewayPods:
 		return "If another repository installs the gateway for " + files

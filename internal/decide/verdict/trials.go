@@ -151,6 +151,12 @@ func (o Options) runTrial(ctx context.Context, t, values render.Trial, read *inp
 		return outcome, nil, nil
 	}
 	gap := o.gapFor(t, describeTrial(decision))
+	if invalid := invalidInput(decision); t.Assumes == render.WithValues && invalid.File != "" {
+		message := effect.MessageOf(gap).
+			Next(`Correct this error. If other values are deployed, add the chart with those to the "releases" list in .mesh-audit.yaml.`)
+		message.ErrorAt = invalid
+		gap = message.Describe(gap)
+	}
 	gap.Digest = accept.TrialDigest(gap.Code, d)
 	if hosts := gate.ReportedHosts(d, o.Conditions); hosts > 0 && outcome == result.GateFailed {
 		gap.Facts = append(gap.Facts, strconv.Itoa(hosts))
@@ -210,13 +216,31 @@ func describeTrial(decision gate.Decision) string {
 	if decision.Result == result.GateFailed {
 		return decision.Gates[i].Reason
 	}
-	var sourceError, documentError string
+	unread := quotedError(decision)
+	if reason.IsDocument(unread.Code) {
+		unread.Text = unread.Object.Source.String() + ": " + unread.Text
+	}
+	return "there is no verdict (" + strings.TrimSuffix(cmp.Or(unread.Text, decision.Gates[i].Reason), ".") + ")"
+}
+
+// quotedError returns the first source that could not be read, or else the first such document, or else the zero value.
+func quotedError(decision gate.Decision) (document result.DiffReason) {
 	for _, r := range decision.Reasons {
 		if reason.IsDocument(r.Code) {
-			documentError = cmp.Or(documentError, r.Object.Source.String()+": "+r.Text)
+			document = cmp.Or(document, r)
 		} else if r.Kind == result.ReasonUnread {
-			sourceError = cmp.Or(sourceError, r.Text)
+			return r
 		}
 	}
-	return "there is no verdict (" + strings.TrimSuffix(cmp.Or(sourceError, documentError, decision.Gates[i].Reason), ".") + ")"
+	return document
+}
+
+// invalidInput locates the error that describeTrial quotes, if the change brings it about.
+func invalidInput(decision gate.Decision) result.Source {
+	unread := quotedError(decision)
+	isDownload := effect.IsFailedDownload(result.Gap{Kind: result.Unread, Code: unread.Code})
+	if decision.Result != result.GateIncomplete || unread.Side != "head" || isDownload {
+		return result.Source{}
+	}
+	return unread.Object.Source
 }

@@ -29,6 +29,7 @@ func (f *fit) reportNeighbors(reading identities, placeholder gatewayPods, isGat
 		isPlausible := isGateway || namespace == "" || namespace == placeholder.namespace || selected.isNamedLikeGateway()
 		return isPlausible && len(f.intersect(reading, identities{selected})) > 0
 	}
+	changed := effect.Wording(changeVerb(f.base.files, f.head.files))
 	for _, p := range f.changedPolicies() {
 		namespace := p.ref.Namespace
 		if namespace == f.head.control.root && p.ref.Kind != "NetworkPolicy" {
@@ -37,7 +38,7 @@ func (f *fit) reportNeighbors(reading identities, placeholder gatewayPods, isGat
 		// Only an AuthorizationPolicy depends on the hosts of a Gateway. The gateway's known requests show the effect of the others.
 		if !p.isFilter && mightSelect(namespace, p.selector, p.ref.Kind != "AuthorizationPolicy") {
 			f.gaps.Block("proxy-missing", p.ref,
-				effect.Problem("this policy changed, and might apply to a gateway that is not in the input.").Next(supplyGateway))
+				effect.Problem("this policy %s, and might apply to a gateway that is not in the input.", changed).Next(supplyGateway))
 		}
 	}
 	for _, namespace := range slices.Sorted(maps.Keys(f.base.services)) {

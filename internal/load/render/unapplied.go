@@ -92,7 +92,7 @@ func (r *run) checkSync(roots []*entry, steps []*step) {
 			gap.Kind, gap.Counted, gap.Blocks = result.Unmodelled, false, result.BlocksRequests
 			gap.Code = "unapplied-change"
 			gap = effect.MessageOf(gap).Explain("The rest of the change is deployed without it, and that state was not analyzed.").
-				Next("Make it a separate change.").Describe(gap)
+				Next("Move the part that is not applied to a separate change.").Describe(gap)
 		}
 		change.step.gaps = append(change.step.gaps, gap)
 	}

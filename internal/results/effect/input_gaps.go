@@ -77,7 +77,7 @@ func DroppedPaths(service result.Ref, host string, paths []string, backend strin
 	gap := Unknown(DroppedPathsCode, service,
 		Problem("requests for %s on %s now reach %s instead of %s.",
 			strings.Join(paths, ", "), host, strings.TrimSuffix(backend, ".svc.cluster.local"), service.Name+"."+service.Namespace).
-			Next("Restore the route, unless the default route's backend serves them."))
+			Next("Restore the route, unless the default route's backend serves these paths."))
 	gap.Digest = Digest(host, paths, backend)
 	return gap
 }

@@ -61,7 +61,9 @@ func (m Message) String() string {
 
 // Edit applies a function to each part.
 func (m Message) Edit(edit func(string) string) Message {
-	m.GapMessage = result.GapMessage{Problem: edit(m.Problem), Explanation: edit(m.Explanation), NextStep: edit(m.NextStep)}
+	m.Problem = edit(m.Problem)
+	m.Explanation = edit(m.Explanation)
+	m.NextStep = edit(m.NextStep)
 	return m
 }
 
