@@ -47,6 +47,34 @@ func TestUnknownListenerRejectsTheWholeParent(t *testing.T) {
 	expectText(t, oneLine(report), `does not attach HTTPRoute shop/site to a parent, because of spec\.parentRefs\[0\]\.sectionName`)
 }
 
+// The route attaches to both listeners, but only the more specific one serves its host.
+func TestRouteWithTwoListenersIsAttached(t *testing.T) {
+	gateway := customResource("gateway.networking.k8s.io/v1", "Gateway", "shop/edge", "gatewayClassName: istio, listeners: ["+
+		"{name: any, port: 80, protocol: HTTP, hostname: '*.example.com'}, {name: www, port: 80, protocol: HTTP, hostname: www.example.com}]")
+	route := customResource("gateway.networking.k8s.io/v1", "HTTPRoute", "shop/site",
+		"parentRefs: [{name: edge}], hostnames: [www.example.com], rules: [{backendRefs: [{name: web, port: 80}]}]")
+	_, report, _ := run(t, "lint", "-f", manifestFile(t, openMesh+gateway+route))
+	expectText(t, oneLine(report), `MA2014`, `!does not attach`)
+}
+
+func TestDeletedHostOfAGateway(t *testing.T) {
+	site := routeFromOutside("shop/site", "www.example.com", "web")
+	blog := routeFromOutside("shop/blog", "blog.example.com", "web")
+	comment := commentFor(t, openMesh+gatewayWithHosts("LoadBalancer", "www.example.com, blog.example.com")+site+blog,
+		openMesh+gatewayWithHosts("LoadBalancer", "www.example.com")+site, "--accepted", "accepted")
+	expectText(t, comment, `Removed blog\.example\.com:80 on`, `!Removed web\.shop`, `--accept 'REASON'`, `!<summary>If the change`)
+}
+
+func TestSettingsOfAnOperatorCiteItsResource(t *testing.T) {
+	mesh := func(mode string) string {
+		return openMesh + customResource("install.istio.io/v1alpha1", "IstioOperator", "istio-system/main",
+			"profile: minimal, meshConfig: {outboundTrafficPolicy: {mode: "+mode+"}}")
+	}
+	for mode, unwanted := range map[string]string{"REGISTRY_ONLY": `!ConfigMap`, "REGISTRY_ONYL": `!ConfigMap|mesh config default`} {
+		expectText(t, commentFor(t, mesh("ALLOW_ANY"), mesh(mode)), `Cause:\*\* IstioOperator istio-system/main`, unwanted)
+	}
+}
+
 func TestFailureSaysThatTheGatewaysNamespaceIsAssumed(t *testing.T) {
 	gateway := meshtest.Object("Gateway", "ops/public",
 		"selector: {istio: ingressgateway}, servers: [{port: {number: 80, name: http, protocol: HTTP}, hosts: ['*']}]")

@@ -114,7 +114,7 @@ func TestRouteToAssumedServiceGrowsNoSidecar(t *testing.T) {
 		}
 	}
 	named := openMesh + gatewayWithHosts("LoadBalancer", "'*.example.com'") + search
-	expectText(t, commentFor(t, named, named+route), `Added search-api\.data on 1 proxy \(ops/ingress\)`)
+	expectText(t, commentFor(t, named, named+route), `Added search\.example\.com:80 on 1 proxy \(ops/ingress\)`)
 }
 
 func TestSentencesAboutCharts(t *testing.T) {
@@ -164,7 +164,8 @@ func TestRepairStatesThatItIncludesEarlierEdits(t *testing.T) {
 	}
 	broken := valid.with(repository{"cart.yaml": "", "kustomization.yaml": "resources: [mesh.yaml, wiki.yaml]\n"})
 	report := reportOfCommits(t, valid, broken, broken.with(repository{"wiki.yaml": httpApplication("shop/wiki")}))
-	expectText(t, report, `Service shop/cart removed`, `invalid because of wiki\.yaml.* includes their edits since then`, `!change repairs`)
+	expectText(t, report, `Service shop/cart removed`,
+		`an error that involves wiki\.yaml.* includes their edits since then`, `!change repairs`)
 }
 
 func TestAssumedTokenCoversOnlySomeRequests(t *testing.T) {
@@ -226,6 +227,8 @@ func TestErrorWithOtherValuesCitesTheTemplate(t *testing.T) {
 		with(repository{"route.yaml": "", "chart/values-prod.yaml": "{public: true}"})
 	report := reportOfCommits(t, base, base.edited(t, template, "timeout: 10s", "timeout: [10s]"))
 	expectText(t, report, `with the Helm values in chart/values-prod\.yaml`, `Cause: chart/templates/all\.yaml`, `Next: Correct this error\.`)
+	report = reportOfCommits(t, base, base.with(repository{"chart/values-prod.yaml": "{public: true"}))
+	expectText(t, report, `Cause: chart/values-prod\.yaml`)
 	report = reportOfCommits(t, base, base.edited(t, template, "number: 80", "number: 81"))
 	expectText(t, report, `with the Helm values in chart/values-prod\.yaml`, `!Correct this error`)
 }
@@ -245,6 +248,39 @@ func TestFailedBaseBuildShowsNoEdit(t *testing.T) {
 	_, report, _ := run(t, "diff", "old", "new", "-R", "--fail-on", "lost", "--allow-network=false", "--all")
 	expectText(t, oneLine(report), `this policy might have changed`, `!this policy changed`,
 		`Release wiki might have changed[^.]*depends on Service wiki`, `!Release search [^.]*depends on Service wiki`)
+
+	withoutWiki := repaired.with(repository{"docs/wiki.yaml": meshtest.Namespaces("docs")})
+	withoutWiki.write(t, "removed")
+	withoutWiki.edited(t, "apps/kustomization.yaml", "]", ", absent.yaml]").
+		with(repository{"wiki.yaml": remoteRelease("docs/wiki", "{}")}).write(t, "deployed")
+	_, report, _ = run(t, "diff", "deployed", "removed", "-R", "--fail-on", "lost", "--allow-network=false", "--all")
+	expectText(t, oneLine(report), `Release wiki might have changed[^.]*depends on Service wiki`)
+}
+
+func TestRevertOfATemplateError(t *testing.T) {
+	const template = "chart/templates/all.yaml"
+	valid := storefront.with(chartWith("{}", storefront["route.yaml"])).with(repository{
+		"route.yaml": "", settingsFile: "environments: {" +
+			"prod: {filename: [edge.yaml, shop.yaml], releases: [{name: site, namespace: shop, chart: ./chart}]}, " +
+			"test: {filename: [edge.yaml, shop.yaml], releases: [{name: site, namespace: shop, chart: ./chart}]}}",
+	})
+	broken := valid.edited(t, template, "timeout: 10s", "timeout: [10s]")
+	commitAll(t, valid, broken)
+	_, report, _ := run(t, "diff", "--base", "HEAD^", "--fail-on", "lost")
+	expectText(t, report, `Next: Correct the template or its values\.`, `!--exclude`)
+
+	older := valid.edited(t, template, "www.", "old.")
+	commitAll(t, older, valid, broken, valid)
+	status, report, _ := run(t, "diff", "--base", "HEAD^", "--fail-on", "lost")
+	if status != passes {
+		t.Errorf("exit status %d\n%s", status, report)
+	}
+	expectText(t, oneLine(report), `starts from the state of the affected files before commit`, `!becomes reachable`)
+}
+
+func TestRemovedHostFailsForEveryWorkload(t *testing.T) {
+	comment := commentFor(t, openMesh+appWithService("shop/wiki"), openMesh+appWithService("data/wiki"))
+	expectText(t, comment, `requests to wiki\.shop`, `!every workload except`)
 }
 
 func TestDefaultReplicaCountIsNotQuoted(t *testing.T) {

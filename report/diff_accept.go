@@ -2,6 +2,7 @@ package report
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
@@ -94,12 +95,23 @@ func (v *diffView) isAcceptingLikely() bool {
 	return hasNoKnownClient(inside) || !slices.ContainsFunc(inside, isKnownLoss)
 }
 
+// losesRouteAndGatewayHost reports whether the causes of a request are removals, apart from the edited Gateways that listed its host.
+func (v *diffView) losesRouteAndGatewayHost(c *result.CallChange) bool {
+	isGateway := func(id string) bool {
+		in := v.inputs[id]
+		return in != nil && strings.HasPrefix(in.Ref().Kind+".", "Gateway.")
+	}
+	others := *c
+	others.Causes = slices.DeleteFunc(slices.Clone(c.Causes), isGateway)
+	return v.losesHost(&others)
+}
+
 // deletesPublicHost reports whether removals leave a host without any route, and no client inside the mesh is known.
 func (v *diffView) deletesPublicHost(toHost []*result.CallChange) bool {
 	hasOtherFault := func(c *result.CallChange) bool {
 		hasRoute := c.After.Status != 0 && c.After.Flag != "NR"
 		losesPublicRoute := isViaGateway(c) && !hasRoute
-		return !v.losesHost(c) || v.isInUse(c) && !losesPublicRoute
+		return !v.losesHost(c) && !v.losesRouteAndGatewayHost(c) || v.isInUse(c) && !losesPublicRoute
 	}
 	losesRoot := func(c *result.CallChange) bool { return isViaGateway(c) && isPlainRequest(c) }
 	return slices.ContainsFunc(toHost, losesRoot) && !slices.ContainsFunc(toHost, hasOtherFault)

@@ -1,7 +1,9 @@
 package report
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/mesh-audit/mesh-audit/audit/result"
 )
@@ -66,10 +68,16 @@ func (v *diffView) causeText(c result.Cause) string {
 
 // cited returns an input with the lines that this report points to. The input can be nil.
 func (v *diffView) cited(in *result.Input) *result.Input {
-	if in == nil || !v.citesEdits && v.citations == nil {
-		return in
+	if in == nil {
+		return nil
 	}
 	in = new(*in)
+	if in.Change == "changed" && in.Text != "" {
+		in.Parameters = cmp.Or(in.Parameters, v.installerOf(in.Head))
+	}
+	if !v.citesEdits && v.citations == nil {
+		return in
+	}
 	if v.citesEdits && in.EditedLine > 0 {
 		in.Head.Source.Line = in.EditedLine
 	}
@@ -79,6 +87,20 @@ func (v *diffView) cited(in *result.Input) *result.Input {
 	in.Head = v.located(in.Head)
 	in.Parameters = v.located(in.Parameters)
 	return in
+}
+
+// installerOf returns the resource from whose settings an operator generates a part of the control plane, or the zero Ref.
+// The part has the location of that resource, and a limitation says that it was derived.
+func (v *diffView) installerOf(part result.Ref) result.Ref {
+	for i := range v.Gaps {
+		object := v.Gaps[i].Object
+		kind, _, _ := strings.Cut(object.Kind, ".")
+		isInstaller := kind == "IstioOperator" || kind == "Istio" || kind == "IstioRevision"
+		if isInstaller && object.Name != "" && object.Source == part.Source && part.Source.File != "" {
+			return object
+		}
+	}
+	return result.Ref{}
 }
 
 // declarationText is the cause of an unreachable request whose edit changes no proxy's input.

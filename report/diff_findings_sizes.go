@@ -147,6 +147,11 @@ func (r proxyRow) hasOutboundHost() bool {
 	return false
 }
 
+// isRouteForOtherHost reports a virtual host whose Service is only its backend, as at a gateway.
+func isRouteForOtherHost(c *result.Change) bool {
+	return c.Type == "rds" && c.Part != nil && !strings.HasPrefix(*c.Part, c.Service+":")
+}
+
 // rowSubjects names the hosts of a row or, if it has none, its listeners.
 func (v *diffView) rowSubjects(r proxyRow) string {
 	var hosts, others []string
@@ -163,7 +168,7 @@ func (v *diffView) rowSubjects(r proxyRow) string {
 			others = append(others, "inbound port "+strings.Trim(strings.TrimPrefix(c.Resource, "inbound"), "|"))
 		case unseen.IsAnyService(c.Service, ""):
 			others = append(others, unseen.Reword(c.Service))
-		case c.Service != "":
+		case c.Service != "" && !isRouteForOtherHost(c):
 			hosts = append(hosts, withoutClusterDomain(c.Service))
 		case c.Type == "lds":
 			others = append(others, part+"listener "+v.shownChange(c).Resource)

@@ -87,7 +87,8 @@ func (v *diffView) messageProblem(alike []messageReason, doubtful []*result.Call
 	}
 	in := v.sharedCause()
 	hasOneEdit := in != nil && len(alike) == 1
-	citesEdit := hasOneEdit && (in.Ref() == alike[0].cause() || locationOf(g.Object) == "")
+	hasRejectedSettings := g.Kind == result.Unread && hasOneEdit && in.Text != "" // the edit would list the defaults that replace them
+	citesEdit := hasOneEdit && !hasRejectedSettings && (in.Ref() == alike[0].cause() || locationOf(g.Object) == "")
 	if citesEdit {
 		f.causes = v.sharedCauseRefs()
 	}
@@ -110,6 +111,9 @@ func (v *diffView) messageProblem(alike []messageReason, doubtful []*result.Call
 func (v *diffView) locationOf(object result.Ref) string {
 	if resourceName(object) == "" || object.Source.String() == object.Name {
 		return locationOf(object)
+	}
+	if object.Kind == "ConfigMap" {
+		object = cmp.Or(v.installerOf(object), object)
 	}
 	return locationOf(v.located(object))
 }

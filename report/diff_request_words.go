@@ -242,7 +242,8 @@ func (v *diffView) clientNames(calls []*result.CallChange) string {
 	if !hasAll {
 		return listText(distinct(names), namedClients)
 	}
-	exceptions = slices.DeleteFunc(exceptions, func(name string) bool { return slices.Contains(names, name) })
+	isGone := !slices.Contains(mapped(calls, usesOldAddress), false) // also for the server itself, which is not presumed to be a client
+	exceptions = slices.DeleteFunc(exceptions, func(name string) bool { return isGone || slices.Contains(names, name) })
 	others := slices.DeleteFunc(distinct(names), func(name string) bool { return strings.Contains(name, "/") }) // not workloads
 	all := strings.TrimSuffix("every workload except "+strings.Join(exceptions, ", "), " except ")
 	return strings.Join(append(others, all), " and ")

@@ -34,7 +34,7 @@ var gatewayAPIWithoutEffect = &Rule{
 				Message: "istiod ignores " + strings.TrimPrefix(idle.Field+" of ", " of ") + refText(idle.Object),
 				Cause:   sentence(idle.Text),
 			}
-			if selectsListener.MatchString(idle.Field) {
+			if idle.Rule == attachmentRule && selectsListener.MatchString(idle.Field) {
 				f.Message = "istiod does not attach " + refText(idle.Object) + " to a parent, because of " + idle.Field
 			}
 			if serves := append([]string{snapshot.GatewayKind}, routing...); slices.Contains(serves, idle.Object.Kind) && len(p.partsOf(idle.Object)) == 0 {
@@ -54,6 +54,9 @@ var gatewayAPIWithoutEffect = &Rule{
 		}
 	},
 }
+
+// attachmentRule is the behavior in conformance/rules.md that decides whether a route attaches to a Gateway.
+const attachmentRule = "GWA-33"
 
 // selectsListener matches the fields of a route that must fit a listener. Otherwise, istiod rejects the whole reference to the parent.
 var selectsListener = regexp.MustCompile(`^spec\.(hostnames|parentRefs\[\d+\]\.(sectionName|port))$`)

@@ -239,7 +239,8 @@ func quotedError(decision gate.Decision) (document result.DiffReason) {
 func invalidInput(decision gate.Decision) result.Source {
 	unread := quotedError(decision)
 	isDownload := effect.IsFailedDownload(result.Gap{Kind: result.Unread, Code: unread.Code})
-	if decision.Result != result.GateIncomplete || unread.Side != "head" || isDownload {
+	isOfWholeChart := unread.Object.Kind == "Chart" // the values can be invalid, or lack one that a job passes
+	if decision.Result != result.GateIncomplete || unread.Side != "head" || isDownload || isOfWholeChart {
 		return result.Source{}
 	}
 	return unread.Object.Source

@@ -45,6 +45,7 @@ func (c *comparison) useLastValidVersions(ctx context.Context) error {
 		failsToBuild := len(release.RepairedBuilds(earlier.Releases, head.files.Releases)) > 0
 		return failsToBuild || len(within(failures(earlier, true), repaired)) > 0
 	}
+	c.Rendering.SkipUnchanged = false // after a revert, the last valid version has the same files as the head
 	for commit, tree := range c.repo.EarlierVersions(ctx, base.revision, outdated, maxEarlierVersions) {
 		c.repo.opened, c.baseRead = append(c.repo.opened, tree), nil
 		earlier, err := c.reread(ctx, base, tree)
@@ -70,7 +71,7 @@ func repairWarning(invalid []string, commit string) result.Warning {
 	if commit == "" {
 		comparison = "No commit has a valid version of all the affected files, so the comparison treats them as new."
 	}
-	text := "The base revision is invalid because of " + strings.Join(invalid, ", ") + ". " + comparison
+	text := "The base revision is invalid, with an error that involves " + strings.Join(invalid, ", ") + ". " + comparison
 	return result.Warning{Source: result.Source{File: invalid[0]}, Text: text}
 }
 

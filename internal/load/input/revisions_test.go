@@ -72,7 +72,7 @@ func TestRepairIsComparedWithLastValidVersion(t *testing.T) {
 		}.commit(t)
 		c.broken.commit(t)
 		c.repaired.write(t)
-		checkSides(t, []row{{"--base=HEAD " + c.flag, "cart pay -> cart tax", "invalid because of " + name}})
+		checkSides(t, []row{{"--base=HEAD " + c.flag, "cart pay -> cart tax", "an error that involves " + name}})
 	}
 }
 

@@ -39,7 +39,8 @@ type unappliedChange struct {
 	step     *step
 	object   result.Ref
 	text     string
-	harmless bool // the old state cannot block the requests that other changes need
+	next     string // replaces the advice to split the change; can be empty
+	harmless bool   // the old state cannot block the requests that other changes need
 	// addsOrEdits reports that the change might replace a resource that another controller prunes.
 	addsOrEdits bool
 }
@@ -73,7 +74,8 @@ func (r *run) checkSync(roots []*entry, steps []*step) {
 			continue
 		}
 		if text, valuesChanged := s.staleChart(); text != "" {
-			changes, hasOthers = append(changes, unappliedChange{step: s, object: s.object, text: text}), hasOthers || valuesChanged
+			changes = append(changes, unappliedChange{step: s, object: s.object, text: text, next: "Raise the version of each edited chart."})
+			hasOthers = hasOthers || valuesChanged
 			continue
 		}
 		removesOthers = removesOthers || removes && s.noPruning == ""
@@ -91,8 +93,8 @@ func (r *run) checkSync(roots []*entry, steps []*step) {
 		if (hasOthers || removesOthers && change.addsOrEdits) && !change.harmless {
 			gap.Kind, gap.Counted, gap.Blocks = result.Unmodelled, false, result.BlocksRequests
 			gap.Code = "unapplied-change"
-			gap = effect.MessageOf(gap).Explain("The rest of the change is deployed without it, and that state was not analyzed.").
-				Next("Move the part that is not applied to a separate change.").Describe(gap)
+			gap = effect.MessageOf(gap).Explain("Another part of the change is deployed without it, and that state was not analyzed.").
+				Next("%s", cmp.Or(change.next, "Move the part that is not applied to a separate change.")).Describe(gap)
 		}
 		change.step.gaps = append(change.step.gaps, gap)
 	}
