@@ -63,6 +63,9 @@ func TestDeletedHostOfAGateway(t *testing.T) {
 	comment := commentFor(t, openMesh+gatewayWithHosts("LoadBalancer", "www.example.com, blog.example.com")+site+blog,
 		openMesh+gatewayWithHosts("LoadBalancer", "www.example.com")+site, "--accepted", "accepted")
 	expectText(t, comment, `Removed blog\.example\.com:80 on`, `!Removed web\.shop`, `--accept 'REASON'`, `!<summary>If the change`)
+
+	anyHost := openMesh + gatewayWithHosts("LoadBalancer", "'*'")
+	expectText(t, commentFor(t, anyHost+routeFromOutside("shop/site", "'*'", "web"), anyHost), `Removed web\.shop on`)
 }
 
 func TestSettingsOfAnOperatorCiteItsResource(t *testing.T) {

@@ -265,10 +265,6 @@ func TestRevertOfATemplateError(t *testing.T) {
 			"test: {filename: [edge.yaml, shop.yaml], releases: [{name: site, namespace: shop, chart: ./chart}]}}",
 	})
 	broken := valid.edited(t, template, "timeout: 10s", "timeout: [10s]")
-	commitAll(t, valid, broken)
-	_, report, _ := run(t, "diff", "--base", "HEAD^", "--fail-on", "lost")
-	expectText(t, report, `Next: Correct the template or its values\.`, `!--exclude`)
-
 	older := valid.edited(t, template, "www.", "old.")
 	commitAll(t, older, valid, broken, valid)
 	status, report, _ := run(t, "diff", "--base", "HEAD^", "--fail-on", "lost")

@@ -147,9 +147,13 @@ func (r proxyRow) hasOutboundHost() bool {
 	return false
 }
 
-// isRouteForOtherHost reports a virtual host whose Service is only its backend, as at a gateway.
+// isRouteForOtherHost reports a virtual host whose Service is only its backend, as at a gateway. A catch-all has no other name.
 func isRouteForOtherHost(c *result.Change) bool {
-	return c.Type == "rds" && c.Part != nil && !strings.HasPrefix(*c.Part, c.Service+":")
+	if c.Type != "rds" || c.Part == nil {
+		return false
+	}
+	host, _, _ := strings.Cut(*c.Part, ":")
+	return host != c.Service && host != "*"
 }
 
 // rowSubjects names the hosts of a row or, if it has none, its listeners.
