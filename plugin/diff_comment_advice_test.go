@@ -73,7 +73,7 @@ func TestSettingsOfAnOperatorCiteItsResource(t *testing.T) {
 		return openMesh + customResource("install.istio.io/v1alpha1", "IstioOperator", "istio-system/main",
 			"profile: minimal, meshConfig: {outboundTrafficPolicy: {mode: "+mode+"}}")
 	}
-	for mode, unwanted := range map[string]string{"REGISTRY_ONLY": `!ConfigMap`, "REGISTRY_ONYL": `!ConfigMap|mesh config default`} {
+	for mode, unwanted := range map[string]string{"REGISTRY_ONLY": `!ConfigMap`, "REGISTRY": `!ConfigMap|mesh config default`} {
 		expectText(t, commentFor(t, mesh("ALLOW_ANY"), mesh(mode)), `Cause:\*\* IstioOperator istio-system/main`, unwanted)
 	}
 }
